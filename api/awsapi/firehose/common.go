@@ -5,22 +5,23 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // What destinations have in common: the buffer, the time to retry, processors, and the
 // bucket for what they do not take.
 
 var (
-	retryOptions = input("RetryOptions", optional("DurationInSeconds", integer("RetryDurationInSeconds", 0, 7200), "retry duration"))
-	processors   = input("ProcessingConfiguration",
-		optional("Enabled", boolean, "whether the processors run"),
-		optional("Processors", &shape.Shape{Kind: shape.List, Name: "ProcessorList", Element: processor}, "processors run in Firehose's fixed order; a repeated type runs once"),
+	retryOptions = shapes.Structure("RetryOptions", shapes.Optional("DurationInSeconds", shapes.Integer(0, 7200), "retry duration"))
+	processors   = shapes.Structure("ProcessingConfiguration",
+		shapes.Optional("Enabled", boolean, "whether the processors run"),
+		shapes.Optional("Processors", &shape.Shape{Kind: shape.List, Name: "ProcessorList", Element: processor}, "processors run in Firehose's fixed order; a repeated type runs once"),
 	)
-	processor = input("Processor",
-		required("Type", &shape.Shape{Kind: shape.String, Name: "ProcessorType", Enum: processorTypes}, "the processor type"),
-		optional("Parameters", &shape.Shape{Kind: shape.List, Name: "ProcessorParameterList", Element: input("ProcessorParameter",
-			required("ParameterName", text("ProcessorParameterName", 1, 100), "its name"),
-			required("ParameterValue", text("ProcessorParameterValue", 1, 5120), "its value"),
+	processor = shapes.Structure("Processor",
+		shapes.Required("Type", shapes.Enum(processorTypes...), "the processor type"),
+		shapes.Optional("Parameters", &shape.Shape{Kind: shape.List, Name: "ProcessorParameterList", Element: shapes.Structure("ProcessorParameter",
+			shapes.Required("ParameterName", shapes.Text(1, 100), "its name"),
+			shapes.Required("ParameterValue", shapes.Text(1, 5120), "its value"),
 		)}, "the processor's parameters"),
 	)
 	processorTypes = []string{
@@ -31,20 +32,20 @@ var (
 // commonMembers are those of all destinations but buckets. most are the largest buffer and
 // the longest wait; modes are those of the backup, the default first.
 func commonMembers(update bool, mostMiB, mostSec int64, modes ...string) []shape.Member {
-	bucket, configuration := "S3Configuration", input("S3DestinationConfiguration", s3Members(false)...)
+	bucket, configuration := "S3Configuration", shapes.Structure("S3DestinationConfiguration", s3Members(false)...)
 	if update {
-		bucket, configuration = "S3Update", input("S3DestinationUpdate", s3Members(true)...)
+		bucket, configuration = "S3Update", shapes.Structure("S3DestinationUpdate", s3Members(true)...)
 	}
 	return []shape.Member{
-		optional("RoleARN", roleARN, "stored and returned, but not used"),
-		optional("BufferingHints", input("BufferingHints",
-			optional("SizeInMBs", integer("SizeInMBs", 1, mostMiB), "buffer size that triggers delivery"),
-			optional("IntervalInSeconds", integer("IntervalInSeconds", 0, mostSec), "buffer age that triggers delivery")), "when buffered records are delivered"),
-		optional("RetryOptions", retryOptions, "how long a batch is retried before it is dead-lettered"),
-		optional("ProcessingConfiguration", processors, "processors"),
-		optional("S3BackupMode", enum("S3BackupMode", modes...), modes[0]+" by default; "+modes[1]+" also backs up every source record"),
+		shapes.Optional("RoleARN", roleARN, "stored and returned, but not used"),
+		shapes.Optional("BufferingHints", shapes.Structure("BufferingHints",
+			shapes.Optional("SizeInMBs", shapes.Integer(1, mostMiB), "buffer size that triggers delivery"),
+			shapes.Optional("IntervalInSeconds", shapes.Integer(0, mostSec), "buffer age that triggers delivery")), "when buffered records are delivered"),
+		shapes.Optional("RetryOptions", retryOptions, "how long a batch is retried before it is dead-lettered"),
+		shapes.Optional("ProcessingConfiguration", processors, "processors"),
+		shapes.Optional("S3BackupMode", shapes.Enum(modes...), modes[0]+" by default; "+modes[1]+" also backs up every source record"),
 		demand(update)(bucket, configuration, "the bucket for dead-lettered records and the backup"),
-		optional("CloudWatchLoggingOptions", logging, "stored and returned, but not used"),
+		shapes.Optional("CloudWatchLoggingOptions", logging, "stored and returned, but not used"),
 	}
 }
 
@@ -123,9 +124,7 @@ func applyProcessing(d *definition.Definition, r shape.Struct) {
 // describeCommon writes the common members. modes are those of the backup: for what fails, and
 // for all.
 func describeCommon(o shape.Out, d *definition.Definition, c *definition.Common, modes ...string) {
-	if c.Role != "" {
-		o.Text("RoleARN", c.Role)
-	}
+	shapes.WriteText(o, "RoleARN", c.Role)
 	describeHints(o, c.BufferMiB, c.BufferSec)
 	o.Struct("RetryOptions", func(o shape.Out) { o.Int("DurationInSeconds", int64(c.RetrySec)) })
 	describeProcessing(o, d)
@@ -148,12 +147,8 @@ func describeHints(o shape.Out, mib, sec int) {
 func describeLogging(o shape.Out, l *definition.Logging) {
 	o.Struct("CloudWatchLoggingOptions", func(o shape.Out) {
 		o.Bool("Enabled", l.Enabled)
-		if l.Group != "" {
-			o.Text("LogGroupName", l.Group)
-		}
-		if l.Stream != "" {
-			o.Text("LogStreamName", l.Stream)
-		}
+		shapes.WriteText(o, "LogGroupName", l.Group)
+		shapes.WriteText(o, "LogStreamName", l.Stream)
 	})
 }
 
@@ -163,20 +158,12 @@ func describeProcessing(o shape.Out, d *definition.Definition) {
 	}
 	o.Struct("ProcessingConfiguration", func(o shape.Out) {
 		o.Bool("Enabled", d.Processing.Enabled)
-		o.List("Processors", func(o shape.Out) {
-			for _, p := range d.Processing.Processors {
-				o.Item(func(o shape.Out) {
-					o.Text("Type", p.Type)
-					o.List("Parameters", func(o shape.Out) {
-						for _, one := range p.Parameters {
-							o.Item(func(o shape.Out) {
-								o.Text("ParameterName", one.Name)
-								o.Text("ParameterValue", one.Value)
-							})
-						}
-					})
-				})
-			}
+		shapes.WriteList(o, "Processors", d.Processing.Processors, func(o shape.Out, p processing.Config) {
+			o.Text("Type", p.Type)
+			shapes.WriteList(o, "Parameters", p.Parameters, func(o shape.Out, one processing.Parameter) {
+				o.Text("ParameterName", one.Name)
+				o.Text("ParameterValue", one.Value)
+			})
 		})
 	})
 }

@@ -13,12 +13,13 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/json11"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
 var (
-	newDestination     = input("Destination", destinationMembers(false)...)
-	changedDestination = input("Destination", destinationMembers(true)...)
+	newDestination     = shapes.Structure("Destination", destinationMembers(false)...)
+	changedDestination = shapes.Structure("Destination", destinationMembers(true)...)
 )
 
 // Configure changes a definition to what a JSON document says, for those who do not come

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/api/internal/rights"
 	"github.com/runnel-io/runnel/delivery/convert"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 const (
@@ -18,55 +19,56 @@ const (
 	oldORC              = "V0_11"
 )
 
-var double = &shape.Shape{Kind: shape.Double, Name: "Proportion"}
+var (
+	double  = &shape.Shape{Kind: shape.Double}
+	anyText = shapes.Text(1, 1024)
+)
 
-func anyText(name string) *shape.Shape { return text(name, 1, 1024) }
-
-var conversion = input("DataFormatConversionConfiguration",
-	optional("Enabled", boolean, "true by default"),
-	optional("SchemaConfiguration", input("SchemaConfiguration",
-		optional("RoleARN", anyText("RoleARN"), "stored and returned, but not used"),
-		optional("CatalogId", anyText("CatalogId"), "stored and returned, but not used"),
-		optional("DatabaseName", anyText("DatabaseName"), "the database that contains the table"),
-		optional("TableName", anyText("TableName"), "the table that defines the columns"),
-		optional("Region", anyText("Region"), "stored and returned, but not used"),
-		optional("VersionId", anyText("VersionId"), "the table version; LATEST by default"),
+var conversion = shapes.Structure("DataFormatConversionConfiguration",
+	shapes.Optional("Enabled", boolean, "true by default"),
+	shapes.Optional("SchemaConfiguration", shapes.Structure("SchemaConfiguration",
+		shapes.Optional("RoleARN", anyText, "stored and returned, but not used"),
+		shapes.Optional("CatalogId", anyText, "stored and returned, but not used"),
+		shapes.Optional("DatabaseName", anyText, "the database that contains the table"),
+		shapes.Optional("TableName", anyText, "the table that defines the columns"),
+		shapes.Optional("Region", anyText, "stored and returned, but not used"),
+		shapes.Optional("VersionId", anyText, "the table version; LATEST by default"),
 	), "the catalog table that provides the schema"),
-	optional("InputFormatConfiguration", input("InputFormatConfiguration",
-		optional("Deserializer", input("Deserializer",
-			optional("OpenXJsonSerDe", input("OpenXJsonSerDe",
-				optional("ConvertDotsInJsonKeysToUnderscores", boolean, "maps the key a.b to the column a_b"),
-				optional("CaseInsensitive", boolean, "true by default"),
-				optional("ColumnToJsonKeyMappings", &shape.Shape{
-					Kind: shape.Map, Name: "ColumnToJsonKeyMappings", Bounds: shape.Between(0, 1000), Key: anyText("NonEmptyStringWithoutWhitespace"), Element: anyText("NonEmptyString"),
+	shapes.Optional("InputFormatConfiguration", shapes.Structure("InputFormatConfiguration",
+		shapes.Optional("Deserializer", shapes.Structure("Deserializer",
+			shapes.Optional("OpenXJsonSerDe", shapes.Structure("OpenXJsonSerDe",
+				shapes.Optional("ConvertDotsInJsonKeysToUnderscores", boolean, "maps the key a.b to the column a_b"),
+				shapes.Optional("CaseInsensitive", boolean, "true by default"),
+				shapes.Optional("ColumnToJsonKeyMappings", &shape.Shape{
+					Kind: shape.Map, Name: "ColumnToJsonKeyMappings", Bounds: shape.Between(0, 1000), Key: anyText, Element: anyText,
 				}, "maps column names to JSON keys that differ from them"),
 			), "the OpenX JSON deserializer, which accepts the most input"),
-			optional("HiveJsonSerDe", input("HiveJsonSerDe",
-				optional("TimestampFormats", &shape.Shape{Kind: shape.List, Name: "ListOfNonEmptyStrings", Bounds: shape.Between(0, 100), Element: anyText("NonEmptyString")}, "Joda-Time patterns, or millis"),
+			shapes.Optional("HiveJsonSerDe", shapes.Structure("HiveJsonSerDe",
+				shapes.Optional("TimestampFormats", shapes.List(anyText, 0, 100), "Joda-Time patterns, or millis"),
 			), "the Hive JSON deserializer"),
 		), "set exactly one of its members"),
 	), "JSON"),
-	optional("OutputFormatConfiguration", input("OutputFormatConfiguration",
-		optional("Serializer", input("Serializer",
-			optional("ParquetSerDe", input("ParquetSerDe",
-				optional("BlockSizeBytes", integer("BlockSizeBytes", 64<<20, 1<<30), "maximum row group size; the memory limit may reduce it"),
-				optional("PageSizeBytes", integer("ParquetPageSizeBytes", 64<<10, 1<<30), "1 MiB by default"),
-				optional("Compression", enum("ParquetCompression", "UNCOMPRESSED", "GZIP", "SNAPPY"), "SNAPPY by default"),
-				optional("EnableDictionaryCompression", boolean, "stored and returned, but not used"),
-				optional("MaxPaddingBytes", integer("NonNegativeIntegerObject", 0, 1<<30), "stored and returned, but not used"),
-				optional("WriterVersion", enum("ParquetWriterVersion", "V1", "V2"), "V1 by default"),
+	shapes.Optional("OutputFormatConfiguration", shapes.Structure("OutputFormatConfiguration",
+		shapes.Optional("Serializer", shapes.Structure("Serializer",
+			shapes.Optional("ParquetSerDe", shapes.Structure("ParquetSerDe",
+				shapes.Optional("BlockSizeBytes", shapes.Integer(64<<20, 1<<30), "maximum row group size; the memory limit may reduce it"),
+				shapes.Optional("PageSizeBytes", shapes.Integer(64<<10, 1<<30), "1 MiB by default"),
+				shapes.Optional("Compression", shapes.Enum("UNCOMPRESSED", "GZIP", "SNAPPY"), "SNAPPY by default"),
+				shapes.Optional("EnableDictionaryCompression", boolean, "stored and returned, but not used"),
+				shapes.Optional("MaxPaddingBytes", shapes.Integer(0, 1<<30), "stored and returned, but not used"),
+				shapes.Optional("WriterVersion", shapes.Enum("V1", "V2"), "V1 by default"),
 			), "Apache Parquet"),
-			optional("OrcSerDe", input("OrcSerDe",
-				optional("StripeSizeBytes", integer("OrcStripeSizeBytes", 8<<20, 1<<30), "maximum stripe size; the memory limit may reduce it"),
-				optional("BlockSizeBytes", integer("BlockSizeBytes", 64<<20, 1<<30), "stored and returned, but not used"),
-				optional("RowIndexStride", integer("OrcRowIndexStride", 1000, 1<<30), "stored and returned; no indexes are written"),
-				optional("Compression", enum("OrcCompression", "NONE", "ZLIB", "SNAPPY"), "SNAPPY by default"),
-				optional("EnablePadding", boolean, "stored and returned, but not used"),
-				optional("PaddingTolerance", double, "stored and returned, but not used"),
-				optional("DictionaryKeyThreshold", double, "stored and returned; no dictionaries are written"),
-				optional("FormatVersion", enum("OrcFormatVersion", "V0_11", "V0_12"), "V0_12 by default"),
-				refused("BloomFilterColumns", &shape.Shape{Kind: shape.List, Name: "ListOfNonEmptyStringsWithoutWhitespace", Bounds: shape.Between(0, 100), Element: anyText("NonEmptyStringWithoutWhitespace")}),
-				optional("BloomFilterFalsePositiveProbability", double, "stored and returned; no Bloom filters are written"),
+			shapes.Optional("OrcSerDe", shapes.Structure("OrcSerDe",
+				shapes.Optional("StripeSizeBytes", shapes.Integer(8<<20, 1<<30), "maximum stripe size; the memory limit may reduce it"),
+				shapes.Optional("BlockSizeBytes", shapes.Integer(64<<20, 1<<30), "stored and returned, but not used"),
+				shapes.Optional("RowIndexStride", shapes.Integer(1000, 1<<30), "stored and returned; no indexes are written"),
+				shapes.Optional("Compression", shapes.Enum("NONE", "ZLIB", "SNAPPY"), "SNAPPY by default"),
+				shapes.Optional("EnablePadding", boolean, "stored and returned, but not used"),
+				shapes.Optional("PaddingTolerance", double, "stored and returned, but not used"),
+				shapes.Optional("DictionaryKeyThreshold", double, "stored and returned; no dictionaries are written"),
+				shapes.Optional("FormatVersion", shapes.Enum("V0_11", "V0_12"), "V0_12 by default"),
+				shapes.Unsupported("BloomFilterColumns", shapes.List(anyText, 0, 100)),
+				shapes.Optional("BloomFilterFalsePositiveProbability", double, "stored and returned; no Bloom filters are written"),
 			), "Apache ORC"),
 		), "set exactly one of its members"),
 	), "the output file format"),
@@ -135,9 +137,7 @@ func applyInput(to *convert.Input, r shape.Struct) error {
 	}
 	*to = convert.Input{Hive: d.Has("HiveJsonSerDe")}
 	if to.Hive {
-		for _, f := range d.Inner("HiveJsonSerDe").Get("TimestampFormats").Items {
-			to.TimeFormats = append(to.TimeFormats, string(f.Bytes))
-		}
+		to.TimeFormats = append(to.TimeFormats, shapes.Texts(d.Inner("HiveJsonSerDe").Get("TimestampFormats"))...)
 		return nil
 	}
 	x := d.Inner("OpenXJsonSerDe")
@@ -236,9 +236,7 @@ func describeConversion(o shape.Out, b *definition.S3) {
 			for _, m := range []struct{ name, value string }{
 				{"RoleARN", c.Role}, {"CatalogId", c.CatalogID}, {"DatabaseName", c.Database}, {"TableName", c.Table}, {"Region", c.Region}, {"VersionId", c.Version},
 			} {
-				if m.value != "" {
-					o.Text(m.name, m.value)
-				}
+				shapes.WriteText(o, m.name, m.value)
 			}
 		})
 		o.Struct("InputFormatConfiguration", func(o shape.Out) { o.Struct("Deserializer", func(o shape.Out) { describeInput(o, &c.Input) }) })

@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -17,21 +18,21 @@ const (
 	fromKinesis = "KinesisStreamAsSource"
 )
 
-var deliveryType = enum("DeliveryStreamType", directPut, fromKinesis, "MSKAsSource", "DatabaseAsSource")
+var deliveryType = shapes.Enum(directPut, fromKinesis, "MSKAsSource", "DatabaseAsSource")
 
 func (s service) create() awsapi.Operation {
 	members := []shape.Member{
-		optional("DeliveryStreamType", deliveryType, "the source: DirectPut (the default) or KinesisStreamAsSource; other types are rejected"),
-		optional("DirectPutSourceConfiguration", input("DirectPutSourceConfiguration",
-			required("ThroughputHintInMBs", integer("ThroughputHintInMBs", 1, 100), "stored and returned; throughput scales with the load")), "for DirectPut"),
-		optional("KinesisStreamSourceConfiguration", input("KinesisStreamSourceConfiguration",
-			required("KinesisStreamARN", streamARN, "the stream"),
-			required("RoleARN", roleARN, "stored and returned, but not used")), "for KinesisStreamAsSource"),
+		shapes.Optional("DeliveryStreamType", deliveryType, "the source: DirectPut (the default) or KinesisStreamAsSource; other types are rejected"),
+		shapes.Optional("DirectPutSourceConfiguration", shapes.Structure("DirectPutSourceConfiguration",
+			shapes.Required("ThroughputHintInMBs", shapes.Integer(1, 100), "stored and returned; throughput scales with the load")), "for DirectPut"),
+		shapes.Optional("KinesisStreamSourceConfiguration", shapes.Structure("KinesisStreamSourceConfiguration",
+			shapes.Required("KinesisStreamARN", streamARN, "the stream"),
+			shapes.Required("RoleARN", roleARN, "stored and returned, but not used")), "for KinesisStreamAsSource"),
 		missing("MSKSourceConfiguration"),
 		missing("DatabaseSourceConfiguration"),
-		optional(encryptionMember, encryptionInput, "encrypts records while they wait for delivery; DirectPut only"),
+		shapes.Optional(encryptionMember, encryptionInput, "encrypts records while they wait for delivery; DirectPut only"),
 	}
-	members = append(append(members, destinationMembers(false)...), optional("Tags", tagList, "tags"))
+	members = append(append(members, destinationMembers(false)...), shapes.Optional("Tags", tagList, "tags"))
 	return awsapi.Operation{
 		Name: "CreateDeliveryStream",
 		Doc:  "Creates a delivery stream. It is ACTIVE when the call returns, or CREATING for the lifecycle delay if one is set.",

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) describe() awsapi.Operation {
@@ -15,8 +16,8 @@ func (s service) describe() awsapi.Operation {
 		Name: "DescribeDeliveryStream",
 		Doc:  "Returns the configuration and status of a delivery stream.",
 		Input: named("DescribeDeliveryStreamInput",
-			optional("Limit", pageLimit, "maximum number of destinations; a delivery stream has only one"),
-			optional("ExclusiveStartDestinationId", destinationID, "list destinations after this one; a delivery stream has only one"),
+			shapes.Optional("Limit", pageLimit, "maximum number of destinations; a delivery stream has only one"),
+			shapes.Optional("ExclusiveStartDestinationId", destinationID, "list destinations after this one; a delivery stream has only one"),
 		),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeValidation},
 		Resource: s.resource,

@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 const (
@@ -21,9 +22,9 @@ var encryptionErrors = []string{
 
 const encryptionMember = "DeliveryStreamEncryptionConfigurationInput"
 
-var encryptionInput = input(encryptionMember,
-	required("KeyType", enum("KeyType", ownedByAWS, ownKey), "the type of key"),
-	optional("KeyARN", kmsKeyARN, "the key, for CUSTOMER_MANAGED_CMK"),
+var encryptionInput = shapes.Structure(encryptionMember,
+	shapes.Required("KeyType", shapes.Enum(ownedByAWS, ownKey), "the type of key"),
+	shapes.Optional("KeyARN", kmsKeyARN, "the key, for CUSTOMER_MANAGED_CMK"),
 )
 
 // keyOf is the key that a request names.
@@ -45,7 +46,7 @@ func (s service) startEncryption() awsapi.Operation {
 		Name: "StartDeliveryStreamEncryption",
 		Doc:  "Starts encrypting new records while they wait for delivery.",
 		Input: named("StartDeliveryStreamEncryptionInput",
-			optional(encryptionMember, encryptionInput, "the key to use; AWS_OWNED_CMK by default, which is alias/aws/kinesis in Runnel"),
+			shapes.Optional(encryptionMember, encryptionInput, "the key to use; AWS_OWNED_CMK by default, which is alias/aws/kinesis in Runnel"),
 		),
 		Errors: encryptionErrors, Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 const (
@@ -13,15 +14,13 @@ const (
 )
 
 var (
-	endpointURL = &shape.Shape{
-		Kind: shape.String, Name: "HttpEndpointUrl", Bounds: shape.Between(1, 1000), Pattern: shape.Regexp(`https?://.*`, "https://example.com/in", "example.com"),
-	}
-	requestConfiguration = input("HttpEndpointRequestConfiguration",
-		optional("ContentEncoding", enum("ContentEncoding", "NONE", "GZIP"), "request compression"),
-		optional("CommonAttributes", &shape.Shape{Kind: shape.List, Name: "HttpEndpointCommonAttributesList", Bounds: shape.Between(0, 50), Element: input("HttpEndpointCommonAttribute",
-			required("AttributeName", text("HttpEndpointAttributeName", 1, 256), "its name"),
-			required("AttributeValue", text("HttpEndpointAttributeValue", 0, 1024), "its value"),
-		)}, "attributes sent with every request"),
+	endpointURL          = shapes.Matching(1, 1000, shape.Regexp(`https?://.*`, "https://example.com/in", "example.com"))
+	requestConfiguration = shapes.Structure("HttpEndpointRequestConfiguration",
+		shapes.Optional("ContentEncoding", shapes.Enum("NONE", "GZIP"), "request compression"),
+		shapes.Optional("CommonAttributes", shapes.List(shapes.Structure("HttpEndpointCommonAttribute",
+			shapes.Required("AttributeName", shapes.Text(1, 256), "its name"),
+			shapes.Required("AttributeValue", shapes.Text(0, 1024), "its value"),
+		), 0, 50), "attributes sent with every request"),
 	)
 )
 
@@ -29,13 +28,13 @@ func isHTTP(d *definition.Definition) bool { return d.HTTP != nil }
 
 func httpMembers(update bool) []shape.Member {
 	return append([]shape.Member{
-		demand(update)("EndpointConfiguration", input("HttpEndpointConfiguration",
-			required("Url", endpointURL, "the endpoint's URL; AWS accepts only https. The CLI and gRPC describe it without its query"),
-			optional("Name", text("HttpEndpointName", 0, 256), "stored and returned. It may be empty, which is what Terraform sends for no name"),
-			optional("AccessKey", text("HttpEndpointAccessKey", 0, 4096), "sent with every request; never returned"),
+		demand(update)("EndpointConfiguration", shapes.Structure("HttpEndpointConfiguration",
+			shapes.Required("Url", endpointURL, "the endpoint's URL; AWS accepts only https. The CLI and gRPC describe it without its query"),
+			shapes.Optional("Name", shapes.Text(0, 256), "stored and returned. It may be empty, which is what Terraform sends for no name"),
+			shapes.Optional("AccessKey", shapes.Text(0, 4096), "sent with every request; never returned"),
 		), "the server"),
-		optional("RequestConfiguration", requestConfiguration, "request encoding and attributes"),
-		optional("SecretsManagerConfiguration", storedSecret, "a secret that contains api_key, instead of AccessKey"),
+		shapes.Optional("RequestConfiguration", requestConfiguration, "request encoding and attributes"),
+		shapes.Optional("SecretsManagerConfiguration", storedSecret, "a secret that contains api_key, instead of AccessKey"),
 	}, commonMembers(update, 64, 900, failedData, allData)...)
 }
 
@@ -75,9 +74,7 @@ func describeEndpoint(o shape.Out, d *definition.Definition, url string) {
 	to := d.HTTP
 	o.Struct("EndpointConfiguration", func(o shape.Out) {
 		o.Text("Url", url)
-		if to.Name != "" {
-			o.Text("Name", to.Name)
-		}
+		shapes.WriteText(o, "Name", to.Name)
 	})
 	o.Struct("RequestConfiguration", func(o shape.Out) {
 		encoding := "NONE"
@@ -85,13 +82,9 @@ func describeEndpoint(o shape.Out, d *definition.Definition, url string) {
 			encoding = "GZIP"
 		}
 		o.Text("ContentEncoding", encoding)
-		o.List("CommonAttributes", func(o shape.Out) {
-			for _, a := range to.Attributes {
-				o.Item(func(o shape.Out) {
-					o.Text("AttributeName", a.Name)
-					o.Text("AttributeValue", a.Value)
-				})
-			}
+		shapes.WriteList(o, "CommonAttributes", to.Attributes, func(o shape.Out, a definition.Attribute) {
+			o.Text("AttributeName", a.Name)
+			o.Text("AttributeValue", a.Value)
 		})
 	})
 	describeSecret(o, &to.Kept)

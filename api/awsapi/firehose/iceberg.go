@@ -5,15 +5,16 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 var (
-	icebergName  = &shape.Shape{Kind: shape.String, Name: "StringWithLettersDigitsUnderscoresDots", Bounds: shape.Between(1, 255), Pattern: shape.Regexp(`[a-zA-Z0-9\.\_]+`, "events", "a b")}
-	icebergTable = input("DestinationTableConfiguration",
-		required("DestinationTableName", icebergName, "the table"),
-		required("DestinationDatabaseName", icebergName, "the table's namespace, with levels separated by dots"),
-		optional("UniqueKeys", &shape.Shape{Kind: shape.List, Name: "ListOfNonEmptyStringsWithoutWhitespace", Bounds: shape.Between(0, 100), Element: text("NonEmptyStringWithoutWhitespace", 1, 1024)}, "stored and returned; rows are only appended"),
-		missing("PartitionSpec"), refused("S3ErrorOutputPrefix", text("ErrorOutputPrefix", 0, 1024)),
+	icebergName  = shapes.Matching(1, 255, shape.Regexp(`[a-zA-Z0-9\.\_]+`, "events", "a b"))
+	icebergTable = shapes.Structure("DestinationTableConfiguration",
+		shapes.Required("DestinationTableName", icebergName, "the table"),
+		shapes.Required("DestinationDatabaseName", icebergName, "the table's namespace, with levels separated by dots"),
+		shapes.Optional("UniqueKeys", shapes.List(shapes.Text(1, 1024), 0, 100), "stored and returned; rows are only appended"),
+		missing("PartitionSpec"), shapes.Unsupported("S3ErrorOutputPrefix", shapes.Text(0, 1024)),
 	)
 )
 
@@ -23,16 +24,16 @@ func icebergMembers(update bool) []shape.Member {
 	common := commonMembers(update, 128, 900, failedData, allData)
 	if update { // other destinations have S3Update there
 		at := slices.IndexFunc(common, func(m shape.Member) bool { return m.Name == "S3Update" })
-		common[at] = optional("S3Configuration", input("S3DestinationConfiguration", s3Members(false)...), common[at].Doc)
+		common[at] = shapes.Optional("S3Configuration", shapes.Structure("S3DestinationConfiguration", s3Members(false)...), common[at].Doc)
 	}
 	return append([]shape.Member{
-		optional("CatalogConfiguration", input("CatalogConfiguration",
-			optional("CatalogARN", text("GlueDataCatalogARN", 1, 512), "stored and returned; the nodes' --iceberg-catalog is used"),
-			optional("WarehouseLocation", text("WarehouseLocation", 1, 2048), "the warehouse to request from the catalog"),
+		shapes.Optional("CatalogConfiguration", shapes.Structure("CatalogConfiguration",
+			shapes.Optional("CatalogARN", shapes.Text(1, 512), "stored and returned; the nodes' --iceberg-catalog is used"),
+			shapes.Optional("WarehouseLocation", shapes.Text(1, 2048), "the warehouse to request from the catalog"),
 		), "the catalog"),
-		optional("DestinationTableConfigurationList", &shape.Shape{Kind: shape.List, Name: "DestinationTableConfigurationList", Element: icebergTable},
+		shapes.Optional("DestinationTableConfigurationList", &shape.Shape{Kind: shape.List, Name: "DestinationTableConfigurationList", Element: icebergTable},
 			"destination tables; if there is only one, it receives all records that name no table"),
-		optional("AppendOnly", boolean, "stored and returned; rows are only appended"),
+		shapes.Optional("AppendOnly", boolean, "stored and returned; rows are only appended"),
 		missing("SchemaEvolutionConfiguration"), missing("TableCreationConfiguration"),
 	}, common...)
 }
@@ -51,11 +52,9 @@ func applyIceberg(d *definition.Definition, r shape.Struct) error {
 	if r.Has("DestinationTableConfigurationList") {
 		to.Tables = nil
 		for _, t := range r.List("DestinationTableConfigurationList") {
-			one := definition.IcebergTable{Database: t.Text("DestinationDatabaseName"), Name: t.Text("DestinationTableName")}
-			for _, key := range t.Get("UniqueKeys").Items {
-				one.Keys = append(one.Keys, string(key.Bytes))
-			}
-			to.Tables = append(to.Tables, one)
+			to.Tables = append(to.Tables, definition.IcebergTable{
+				Database: t.Text("DestinationDatabaseName"), Name: t.Text("DestinationTableName"), Keys: shapes.Texts(t.Get("UniqueKeys")),
+			})
 		}
 	}
 	return applyCommon(d, &to.Common, r, allData)
@@ -64,15 +63,11 @@ func applyIceberg(d *definition.Definition, r shape.Struct) error {
 func describeIceberg(o shape.Out, d *definition.Definition) {
 	to := d.Iceberg
 	o.Struct("CatalogConfiguration", func(o shape.Out) { describeTexts(o, "CatalogARN", to.Catalog, "WarehouseLocation", to.Warehouse) })
-	o.List("DestinationTableConfigurationList", func(o shape.Out) {
-		for _, t := range to.Tables {
-			o.Item(func(o shape.Out) {
-				o.Text("DestinationTableName", t.Name)
-				o.Text("DestinationDatabaseName", t.Database)
-				if len(t.Keys) > 0 {
-					o.Texts("UniqueKeys", t.Keys...)
-				}
-			})
+	shapes.WriteList(o, "DestinationTableConfigurationList", to.Tables, func(o shape.Out, t definition.IcebergTable) {
+		o.Text("DestinationTableName", t.Name)
+		o.Text("DestinationDatabaseName", t.Database)
+		if len(t.Keys) > 0 {
+			o.Texts("UniqueKeys", t.Keys...)
 		}
 	})
 	o.Bool("AppendOnly", to.AppendOnly)

@@ -1,9 +1,12 @@
 package firehose
 
 import (
+	"strings"
+
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // kind is a destination in the words of the API. Its members are called after it:
@@ -55,7 +58,7 @@ func destinationMembers(update bool) (members []shape.Member) {
 		end = updateEnd
 	}
 	for _, k := range kinds {
-		members = append(members, optional(k.name+end, input(k.name+end, k.members(update)...), k.doc))
+		members = append(members, shapes.Optional(k.name+end, shapes.Structure(k.name+end, k.members(update)...), k.doc))
 	}
 	for _, name := range missingKinds {
 		members = append(members, missing(name+end))
@@ -65,8 +68,8 @@ func destinationMembers(update bool) (members []shape.Member) {
 
 // destinationOf finds the one destination of a request, and what it says.
 func destinationOf(r *awsapi.Request, end, fault string) (found *kind, said shape.Struct, err error) {
-	if err := built(r.Struct, ""); err != nil {
-		return nil, said, err
+	if path := shapes.FindUnsupported(r.Struct, isEmpty); path != nil {
+		return nil, said, unavailable(strings.Join(path, "."))
 	}
 	for i := range kinds {
 		if !r.Has(kinds[i].name + end) {
@@ -86,7 +89,7 @@ func destinationOf(r *awsapi.Request, end, fault string) (found *kind, said shap
 // demand is required, or optional in an update.
 func demand(update bool) func(name string, s *shape.Shape, doc string) shape.Member {
 	if update {
-		return optional
+		return shapes.Optional
 	}
-	return required
+	return shapes.Required
 }

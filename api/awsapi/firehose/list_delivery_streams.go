@@ -5,16 +5,18 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) list() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListDeliveryStreams",
 		Doc:  "Lists the names of delivery streams in alphabetical order.",
-		Input: input("ListDeliveryStreamsInput",
-			optional("Limit", integer("ListDeliveryStreamsInputLimit", 1, 10_000), "page size, 10 by default"),
-			optional("DeliveryStreamType", deliveryType, "list only delivery streams of this type"),
-			optional("ExclusiveStartDeliveryStreamName", deliveryName, "start after this name"),
+		Input: shapes.Structure("ListDeliveryStreamsInput",
+			shapes.Optional("Limit", shapes.Integer(1, 10_000), "page size, 10 by default"),
+			shapes.Optional("DeliveryStreamType", deliveryType, "list only delivery streams of this type"),
+			shapes.Optional("ExclusiveStartDeliveryStreamName", deliveryName, "start after this name"),
 		),
 		Resource: awsapi.WholeAccount,
 		Errors:   []string{awsapi.CodeValidation, awsapi.CodeLimitExceeded},
@@ -27,17 +29,15 @@ func (s service) list() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			var names []string
-			for i := range all {
-				if kind := r.Text("DeliveryStreamType"); kind == "" || kind == typeOf(&all[i]) {
-					_, name := s.home.Split(all[i].Name)
-					names = append(names, name)
-				}
+			kind := r.Text("DeliveryStreamType")
+			page, more := shapes.Page(all, r.Int("Limit", 10), func(d broker.Delivery) bool { return kind == "" || kind == typeOf(&d) })
+			names := make([]string, len(page))
+			for i := range page {
+				_, names[i] = s.home.Split(page[i].Name)
 			}
-			shown := names[:min(len(names), int(r.Int("Limit", 10)))]
 			return func(o shape.Out) {
-				o.Texts("DeliveryStreamNames", shown...)
-				o.Bool("HasMoreDeliveryStreams", len(shown) < len(names))
+				o.Texts("DeliveryStreamNames", names...)
+				o.Bool("HasMoreDeliveryStreams", more)
 			}, nil
 		},
 	}

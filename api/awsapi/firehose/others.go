@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // Destinations that Firehose does not have, in words like its own.
@@ -15,13 +16,13 @@ func isKafka(d *definition.Definition) bool { return d.Kafka != nil }
 
 func kafkaMembers(update bool) []shape.Member {
 	return append([]shape.Member{
-		demand(update)("BootstrapServers", anyText("BootstrapServers"), "comma-separated list of host:port"),
-		demand(update)("TopicName", text("TopicName", 1, 249), "the topic"),
-		optional("CompressionType", enum("CompressionType", definition.KafkaCompressions...), "batch compression"),
-		optional("TLS", boolean, "connect with TLS, using the certificate authorities that the node trusts"),
-		optional("SASLMechanism", enum("SASLMechanism", definition.KafkaMechanisms...), "the SASL authentication mechanism"),
-		optional("Username", anyText("Username"), "the SASL user name"),
-		optional("Password", anyText("Password"), "never returned"),
+		demand(update)("BootstrapServers", anyText, "comma-separated list of host:port"),
+		demand(update)("TopicName", shapes.Text(1, 249), "the topic"),
+		shapes.Optional("CompressionType", shapes.Enum(definition.KafkaCompressions...), "batch compression"),
+		shapes.Optional("TLS", boolean, "connect with TLS, using the certificate authorities that the node trusts"),
+		shapes.Optional("SASLMechanism", shapes.Enum(definition.KafkaMechanisms...), "the SASL authentication mechanism"),
+		shapes.Optional("Username", anyText, "the SASL user name"),
+		shapes.Optional("Password", anyText, "never returned"),
 	}, commonMembers(update, 16, 900, failedData, allData)...)
 }
 
@@ -57,9 +58,7 @@ func applyTexts(r shape.Struct, members map[string]*string) {
 // describeTexts writes members that are not empty: names and values in turn.
 func describeTexts(o shape.Out, members ...string) {
 	for i := 0; i+1 < len(members); i += 2 {
-		if members[i+1] != "" {
-			o.Text(members[i], members[i+1])
-		}
+		shapes.WriteText(o, members[i], members[i+1])
 	}
 }
 
@@ -75,11 +74,11 @@ func isStream(d *definition.Definition) bool { return d.Stream != nil }
 
 func streamMembers(update bool) []shape.Member {
 	return append([]shape.Member{
-		demand(update)("Endpoint", anyText("Endpoint"), "host:port of the target cluster's gRPC API"),
-		demand(update)("StreamName", anyText("StreamName"), "the target stream"),
-		optional("TLS", boolean, "connect with TLS, using the certificate authorities that the node trusts"),
-		optional("AccessKeyId", anyText("AccessKeyId"), "an access key of the target cluster"),
-		optional("SecretAccessKey", anyText("SecretAccessKey"), "never returned"),
+		demand(update)("Endpoint", anyText, "host:port of the target cluster's gRPC API"),
+		demand(update)("StreamName", anyText, "the target stream"),
+		shapes.Optional("TLS", boolean, "connect with TLS, using the certificate authorities that the node trusts"),
+		shapes.Optional("AccessKeyId", anyText, "an access key of the target cluster"),
+		shapes.Optional("SecretAccessKey", anyText, "never returned"),
 	}, commonMembers(update, 16, 900, failedData, allData)...)
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -46,7 +47,7 @@ func (s service) putRecord() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "PutRecord",
 		Doc:      "Puts one record into a delivery stream. The record is on disk when the call returns.",
-		Input:    named("PutRecordInput", required("Record", record, "the record")),
+		Input:    named("PutRecordInput", shapes.Required("Record", record, "the record")),
 		Errors:   putErrors,
 		Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -69,11 +70,9 @@ func (s service) putRecord() awsapi.Operation {
 
 func (s service) putRecordBatch() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "PutRecordBatch",
-		Doc:  "Puts up to 500 records, 4 MiB in total. Each record succeeds or fails individually.",
-		Input: named("PutRecordBatchInput", required("Records", &shape.Shape{
-			Kind: shape.List, Name: "PutRecordBatchRequestEntryList", Bounds: shape.Between(1, 500), Element: record,
-		}, "the records")),
+		Name:     "PutRecordBatch",
+		Doc:      "Puts up to 500 records, 4 MiB in total. Each record succeeds or fails individually.",
+		Input:    named("PutRecordBatchInput", shapes.Required("Records", shapes.List(record, 1, 500), "the records")),
 		Errors:   putErrors,
 		Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -4,17 +4,16 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 var (
-	jdbcURL = &shape.Shape{
-		Kind: shape.String, Name: "ClusterJDBCURL", Bounds: shape.Between(1, 512),
-		Pattern: shape.Regexp(`jdbc:(redshift|postgresql)://.+:\d{1,5}/.+`, "jdbc:postgresql://db.example.com:5432/example", "example.com"),
-	}
-	copyCommand = input("CopyCommand",
-		required("DataTableName", text("DataTableName", 1, 512), "TABLE or SCHEMA.TABLE"),
-		optional("DataTableColumns", text("DataTableColumns", 0, 10240), "comma-separated column names; all columns by default"),
-		optional("CopyOptions", text("CopyOptions", 0, 10240), "COPY options; docs/delivery/postgresql.md lists those supported for PostgreSQL"),
+	jdbcURL = shapes.Matching(1, 512,
+		shape.Regexp(`jdbc:(redshift|postgresql)://.+:\d{1,5}/.+`, "jdbc:postgresql://db.example.com:5432/example", "example.com"))
+	copyCommand = shapes.Structure("CopyCommand",
+		shapes.Required("DataTableName", shapes.Text(1, 512), "TABLE or SCHEMA.TABLE"),
+		shapes.Optional("DataTableColumns", shapes.Text(0, 10240), "comma-separated column names; all columns by default"),
+		shapes.Optional("CopyOptions", shapes.Text(0, 10240), "COPY options; docs/delivery/postgresql.md lists those supported for PostgreSQL"),
 	)
 )
 
@@ -22,23 +21,23 @@ func isRedshift(d *definition.Definition) bool { return d.Redshift != nil }
 
 func redshiftMembers(update bool) []shape.Member {
 	member := demand(update)
-	bucket, backup, configuration := "S3Configuration", "S3BackupConfiguration", input("S3DestinationConfiguration", s3Members(false)...)
+	bucket, backup, configuration := "S3Configuration", "S3BackupConfiguration", shapes.Structure("S3DestinationConfiguration", s3Members(false)...)
 	if update {
-		bucket, backup, configuration = "S3Update", "S3BackupUpdate", input("S3DestinationUpdate", s3Members(true)...)
+		bucket, backup, configuration = "S3Update", "S3BackupUpdate", shapes.Structure("S3DestinationUpdate", s3Members(true)...)
 	}
 	return []shape.Member{
 		member("RoleARN", roleARN, "the role that Redshift uses to read the bucket"),
 		member("ClusterJDBCURL", jdbcURL, "the database URL; AWS accepts only Redshift. Another database requires Password again"),
 		member("CopyCommand", copyCommand, "the target table and COPY options"),
-		optional("Username", text("Username", 1, 512), "the database user"),
-		optional("Password", text("Password", 6, 512), "never returned"),
-		optional("SecretsManagerConfiguration", storedSecret, "a secret that contains username and password, instead of Username and Password"),
-		optional("RetryOptions", retryOptions, "how long a batch is retried before it is dead-lettered, 3600 s by default"),
+		shapes.Optional("Username", shapes.Text(1, 512), "the database user"),
+		shapes.Optional("Password", shapes.Text(6, 512), "never returned"),
+		shapes.Optional("SecretsManagerConfiguration", storedSecret, "a secret that contains username and password, instead of Username and Password"),
+		shapes.Optional("RetryOptions", retryOptions, "how long a batch is retried before it is dead-lettered, 3600 s by default"),
 		member(bucket, configuration, "the bucket for Redshift's staging objects and for dead-lettered records; its BufferingHints apply"),
-		optional("ProcessingConfiguration", processors, "processors"),
-		optional("S3BackupMode", enum("S3BackupMode", disabled, enabled), "Enabled also backs up every source record, and cannot be disabled later"),
-		optional(backup, configuration, "the backup bucket"),
-		optional("CloudWatchLoggingOptions", logging, "stored and returned, but not used"),
+		shapes.Optional("ProcessingConfiguration", processors, "processors"),
+		shapes.Optional("S3BackupMode", shapes.Enum(disabled, enabled), "Enabled also backs up every source record, and cannot be disabled later"),
+		shapes.Optional(backup, configuration, "the backup bucket"),
+		shapes.Optional("CloudWatchLoggingOptions", logging, "stored and returned, but not used"),
 	}
 }
 
@@ -90,16 +89,10 @@ func describeRedshift(o shape.Out, d *definition.Definition) {
 	o.Text("ClusterJDBCURL", to.URL)
 	o.Struct("CopyCommand", func(o shape.Out) {
 		o.Text("DataTableName", to.Table)
-		if to.Columns != "" {
-			o.Text("DataTableColumns", to.Columns)
-		}
-		if to.Options != "" {
-			o.Text("CopyOptions", to.Options)
-		}
+		shapes.WriteText(o, "DataTableColumns", to.Columns)
+		shapes.WriteText(o, "CopyOptions", to.Options)
 	})
-	if to.User != "" {
-		o.Text("Username", to.User)
-	}
+	shapes.WriteText(o, "Username", to.User)
 	describeSecret(o, &to.Kept)
 	o.Struct("RetryOptions", func(o shape.Out) { o.Int("DurationInSeconds", int64(to.RetrySec)) })
 	o.Struct("S3DestinationDescription", func(o shape.Out) { describeBucket(o, to.Bucket) })

@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/pack"
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 const (
@@ -124,12 +125,8 @@ func describeS3(o shape.Out, d *definition.Definition) { describeBucket(o, d.S3)
 func describeBucket(o shape.Out, b *definition.S3) {
 	o.Text("RoleARN", b.Role)
 	o.Text("BucketARN", awsarn.S3+b.Bucket)
-	if b.Prefix != "" {
-		o.Text("Prefix", b.Prefix)
-	}
-	if b.ErrorPrefix != "" {
-		o.Text("ErrorOutputPrefix", b.ErrorPrefix)
-	}
+	shapes.WriteText(o, "Prefix", b.Prefix)
+	shapes.WriteText(o, "ErrorOutputPrefix", b.ErrorPrefix)
 	describeHints(o, b.BufferMiB, b.BufferSec)
 	o.Text("CompressionFormat", string(b.Compression))
 	o.Struct("EncryptionConfiguration", func(o shape.Out) {
@@ -161,10 +158,6 @@ func describeExtended(o shape.Out, d *definition.Definition) {
 			o.Struct("RetryOptions", func(o shape.Out) { o.Int("DurationInSeconds", int64(p.RetrySec)) })
 		})
 	}
-	if d.S3.Extension != "" {
-		o.Text("FileExtension", d.S3.Extension)
-	}
-	if d.S3.TimeZone != "" {
-		o.Text("CustomTimeZone", d.S3.TimeZone)
-	}
+	shapes.WriteText(o, "FileExtension", d.S3.Extension)
+	shapes.WriteText(o, "CustomTimeZone", d.S3.TimeZone)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 const (
@@ -17,12 +18,10 @@ const (
 )
 
 var (
-	searchURL = &shape.Shape{
-		Kind: shape.String, Name: "ClusterEndpoint", Bounds: shape.Between(1, 512), Pattern: shape.Regexp(`https?:.*`, "https://search.example.com:9200", "example.com"),
-	}
-	documentIDs = input("DocumentIdOptions", required("DefaultDocumentIdFormat", enum("DefaultDocumentIdFormat", recordIDs, noIDs),
+	searchURL   = shapes.Matching(1, 512, shape.Regexp(`https?:.*`, "https://search.example.com:9200", "example.com"))
+	documentIDs = shapes.Structure("DocumentIdOptions", shapes.Required("DefaultDocumentIdFormat", shapes.Enum(recordIDs, noIDs),
 		recordIDs+" by default: a retried record overwrites the same document"))
-	domainARN = text("DomainARN", 1, 512)
+	domainARN = shapes.Text(1, 512)
 )
 
 // searchKind is one of the destinations that are an index. They differ in their options.
@@ -46,19 +45,19 @@ func endpointOf(service string) string {
 
 func searchMembers(service string, update bool) []shape.Member {
 	members := []shape.Member{
-		optional(endpointOf(service), searchURL, "the server's URL, required; AWS accepts only https"),
-		demand(update)("IndexName", text("IndexName", 1, 80), "the index"),
-		optional("Username", text("Username", 1, 512), "user for basic authentication; never returned. Runnel extension"),
-		optional("Password", text("Password", 0, 4096), "password for basic authentication; never returned. Runnel extension"),
+		shapes.Optional(endpointOf(service), searchURL, "the server's URL, required; AWS accepts only https"),
+		demand(update)("IndexName", shapes.Text(1, 80), "the index"),
+		shapes.Optional("Username", shapes.Text(1, 512), "user for basic authentication; never returned. Runnel extension"),
+		shapes.Optional("Password", shapes.Text(0, 4096), "password for basic authentication; never returned. Runnel extension"),
 	}
 	if service != definition.OpenSearchServerless {
 		members = append(members,
-			optional("DomainARN", domainARN, "not supported: use ClusterEndpoint"),
-			optional("TypeName", text("TypeName", 0, 100), "the document type, for Elasticsearch before version 7"),
-			optional("IndexRotationPeriod", enum("IndexRotationPeriod",
+			shapes.Optional("DomainARN", domainARN, "not supported: use ClusterEndpoint"),
+			shapes.Optional("TypeName", shapes.Text(0, 100), "the document type, for Elasticsearch before version 7"),
+			shapes.Optional("IndexRotationPeriod", shapes.Enum(
 				noRotation, definition.HourlyRotation, definition.DailyRotation, definition.WeeklyRotation, definition.MonthlyRotation),
 				definition.DailyRotation+" by default: the record's arrival time is appended to the index name"),
-			optional("DocumentIdOptions", documentIDs, "how document IDs are assigned"),
+			shapes.Optional("DocumentIdOptions", documentIDs, "how document IDs are assigned"),
 		)
 	}
 	if !update {
@@ -152,9 +151,7 @@ func describeSearch(o shape.Out, d *definition.Definition) {
 	o.Text(endpointOf(to.Service), to.URL)
 	o.Text("IndexName", to.Index)
 	if to.Service != definition.OpenSearchServerless {
-		if to.Type != "" {
-			o.Text("TypeName", to.Type)
-		}
+		shapes.WriteText(o, "TypeName", to.Type)
 		rotation, ids := to.Rotation, recordIDs
 		if rotation == "" {
 			rotation = noRotation

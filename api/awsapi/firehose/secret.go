@@ -3,17 +3,15 @@ package firehose
 import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // storedSecret names a secret that the operator keeps.
-var storedSecret = input("SecretsManagerConfiguration",
-	required("Enabled", boolean, "whether the secret is used"),
-	optional("SecretARN", &shape.Shape{
-		Kind: shape.String, Name: "SecretARN", Bounds: shape.Between(1, 2048),
-		Pattern: shape.Regexp(`arn:.*:secretsmanager:[a-zA-Z0-9\-]+:\d{12}:secret:[a-zA-Z0-9\-/_+=.@]+`,
-			"arn:aws:secretsmanager:us-east-1:000000000000:secret:example", "example"),
-	}, "the secret's name selects a file in the nodes' --delivery-secrets directory"),
-	optional("RoleARN", roleARN, "stored and returned, but not used"),
+var storedSecret = shapes.Structure("SecretsManagerConfiguration",
+	shapes.Required("Enabled", boolean, "whether the secret is used"),
+	shapes.Optional("SecretARN", shapes.Matching(1, 2048, shape.Regexp(`arn:.*:secretsmanager:[a-zA-Z0-9\-]+:\d{12}:secret:[a-zA-Z0-9\-/_+=.@]+`,
+		"arn:aws:secretsmanager:us-east-1:000000000000:secret:example", "example")), "the secret's name selects a file in the nodes' --delivery-secrets directory"),
+	shapes.Optional("RoleARN", roleARN, "stored and returned, but not used"),
 )
 
 func applySecret(to *definition.StoredSecret, r shape.Struct) {
@@ -28,11 +26,7 @@ func describeSecret(o shape.Out, s *definition.StoredSecret) {
 	}
 	o.Struct("SecretsManagerConfiguration", func(o shape.Out) {
 		o.Bool("Enabled", s.Enabled)
-		if s.ARN != "" {
-			o.Text("SecretARN", s.ARN)
-		}
-		if s.Role != "" {
-			o.Text("RoleARN", s.Role)
-		}
+		shapes.WriteText(o, "SecretARN", s.ARN)
+		shapes.WriteText(o, "RoleARN", s.Role)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 const (
@@ -17,11 +18,11 @@ func isSplunk(d *definition.Definition) bool { return d.Splunk != nil }
 
 func splunkMembers(update bool) []shape.Member {
 	return append([]shape.Member{
-		demand(update)("HECEndpoint", text("HECEndpoint", 0, 2048), "the collector's URL, such as https://host:8088"),
-		demand(update)("HECEndpointType", enum("HECEndpointType", rawEndpoint, eventsOnly), "Raw for any data, Event for Splunk's JSON event format"),
-		optional("HECToken", text("HECToken", 0, 2048), "required unless a secret is used; indexer acknowledgement must be enabled for it. DescribeDeliveryStream returns it, the CLI and gRPC do not"),
-		optional("HECAcknowledgmentTimeoutInSeconds", integer("HECAcknowledgmentTimeoutInSeconds", 180, 600), "how long to wait for Splunk to index records; 180 by default"),
-		optional("SecretsManagerConfiguration", storedSecret, "a secret that contains hec_token, instead of HECToken"),
+		demand(update)("HECEndpoint", shapes.Text(0, 2048), "the collector's URL, such as https://host:8088"),
+		demand(update)("HECEndpointType", shapes.Enum(rawEndpoint, eventsOnly), "Raw for any data, Event for Splunk's JSON event format"),
+		shapes.Optional("HECToken", shapes.Text(0, 2048), "required unless a secret is used; indexer acknowledgement must be enabled for it. DescribeDeliveryStream returns it, the CLI and gRPC do not"),
+		shapes.Optional("HECAcknowledgmentTimeoutInSeconds", shapes.Integer(180, 600), "how long to wait for Splunk to index records; 180 by default"),
+		shapes.Optional("SecretsManagerConfiguration", storedSecret, "a secret that contains hec_token, instead of HECToken"),
 	}, commonMembers(update, 5, 60, failedEvents, allEvents)...)
 }
 

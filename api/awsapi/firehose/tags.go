@@ -8,21 +8,15 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 var (
-	tagKey = &shape.Shape{
-		Kind: shape.String, Name: "TagKey", Bounds: shape.Between(1, 128),
-		Pattern: &shape.Pattern{Text: `^(?!aws:)[\p{L}\p{Z}\p{N}_.:\/=+\-@%]*$`, Match: isTagKey, Good: "team", Bad: "aws:x"},
-	}
-	tagValue = &shape.Shape{
-		Kind: shape.String, Name: "TagValue", Bounds: shape.Between(0, 256), Pattern: shape.Regexp(`[\p{L}\p{Z}\p{N}_.:\/=+\-@%]*`, "data", "a;b"),
-	}
-	tagList = &shape.Shape{
-		Kind: shape.List, Name: "TagDeliveryStreamInputTagList", Bounds: shape.Between(1, 50),
-		Element: input("Tag", required("Key", tagKey, "the tag's value"), optional("Value", tagValue, "the tag's key")),
-	}
-	tagKeys = &shape.Shape{Kind: shape.List, Name: "TagKeyList", Bounds: shape.Between(1, 50), Element: tagKey}
+	tagKey = shapes.Matching(1, 128,
+		&shape.Pattern{Text: `^(?!aws:)[\p{L}\p{Z}\p{N}_.:\/=+\-@%]*$`, Match: isTagKey, Good: "team", Bad: "aws:x"})
+	tagValue = shapes.Matching(0, 256, shape.Regexp(`[\p{L}\p{Z}\p{N}_.:\/=+\-@%]*`, "data", "a;b"))
+	tagList  = shapes.List(shapes.Structure("Tag", shapes.Required("Key", tagKey, "the tag's key"), shapes.Optional("Value", tagValue, "the tag's value")), 1, 50)
+	tagKeys  = shapes.List(tagKey, 1, 50)
 
 	inTags    = shape.Regexp(`[\p{L}\p{Z}\p{N}_.:\/=+\-@%]*`, "", "")
 	tagErrors = []string{
@@ -48,7 +42,7 @@ func tagsOf(r *awsapi.Request) ([]broker.Tag, error) {
 func (s service) tag() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "TagDeliveryStream", Doc: "Adds tags to a delivery stream, or replaces their values.",
-		Input:  named("TagDeliveryStreamInput", required("Tags", tagList, "the tags")),
+		Input:  named("TagDeliveryStreamInput", shapes.Required("Tags", tagList, "the tags")),
 		Errors: tagErrors, Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			tags, err := tagsOf(r)
@@ -63,14 +57,10 @@ func (s service) tag() awsapi.Operation {
 func (s service) untag() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UntagDeliveryStream", Doc: "Removes tags from a delivery stream.",
-		Input:  named("UntagDeliveryStreamInput", required("TagKeys", tagKeys, "the tag keys")),
+		Input:  named("UntagDeliveryStreamInput", shapes.Required("TagKeys", tagKeys, "the tag keys")),
 		Errors: tagErrors, Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			var keys []string
-			for _, k := range r.Get("TagKeys").Items {
-				keys = append(keys, string(k.Bytes))
-			}
-			return nothing(s.broker.TagDelivery(ctx, s.name(r), nil, keys))
+			return nothing(s.broker.TagDelivery(ctx, s.name(r), nil, shapes.Texts(r.Get("TagKeys"))))
 		},
 	}
 }
@@ -79,8 +69,8 @@ func (s service) listTags() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListTagsForDeliveryStream", Doc: "Lists the tags of a delivery stream, sorted by key.",
 		Input: named("ListTagsForDeliveryStreamInput",
-			optional("ExclusiveStartTagKey", tagKey, "start after this name"),
-			optional("Limit", integer("ListTagsForDeliveryStreamInputLimit", 1, 50), "page size, 50 by default"),
+			shapes.Optional("ExclusiveStartTagKey", tagKey, "start after this key"),
+			shapes.Optional("Limit", shapes.Integer(1, 50), "page size, 50 by default"),
 		),
 		Errors: tagErrors, Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -89,18 +79,13 @@ func (s service) listTags() awsapi.Operation {
 				return nil, err
 			}
 			after := r.Text("ExclusiveStartTagKey")
-			left := slices.DeleteFunc(slices.Clone(d.Tags), func(t broker.Tag) bool { return t.Key <= after })
-			shown := left[:min(len(left), int(r.Int("Limit", 50)))]
+			shown, more := shapes.Page(d.Tags, r.Int("Limit", 50), func(t broker.Tag) bool { return t.Key > after })
 			return func(o shape.Out) {
-				o.List("Tags", func(o shape.Out) {
-					for _, t := range shown {
-						o.Item(func(o shape.Out) {
-							o.Text("Key", t.Key)
-							o.Text("Value", t.Value)
-						})
-					}
+				shapes.WriteList(o, "Tags", shown, func(o shape.Out, t broker.Tag) {
+					o.Text("Key", t.Key)
+					o.Text("Value", t.Value)
 				})
-				o.Bool("HasMoreTags", len(shown) < len(left))
+				o.Bool("HasMoreTags", more)
 			}, nil
 		},
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/api/internal/rights"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // theDestination is the id of the one destination that a delivery stream has.
@@ -22,8 +23,8 @@ func (s service) update() awsapi.Operation {
 				"Naming another secret in SecretsManagerConfiguration, or sending the secret to another address, requires firehose:CreateDeliveryStream.",
 		},
 		Input: named("UpdateDestinationInput", append([]shape.Member{
-			required("CurrentDeliveryStreamVersionId", version, "the current version, from DescribeDeliveryStream"),
-			required("DestinationId", destinationID, "the destination"),
+			shapes.Required("CurrentDeliveryStreamVersionId", version, "the current version, from DescribeDeliveryStream"),
+			shapes.Required("DestinationId", destinationID, "the destination"),
 		}, destinationMembers(true)...)...),
 		Errors: []string{
 			awsapi.CodeInvalidArgument, awsapi.CodeResourceInUse, awsapi.CodeResourceNotFound, codeConcurrentModification, awsapi.CodeValidation,

@@ -12,12 +12,13 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/domain/crawler"
 	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 const crawlersPerPage = 100
 
 var (
-	crawlerNames    = list("CrawlerNameList", name, 100)
+	crawlerNames    = shapes.List(name, 0, 100)
 	lastCrawlStatus = map[string]string{crawler.Completed: "SUCCEEDED", crawler.Failed: "FAILED", crawler.Stopped: "CANCELLED"}
 )
 
@@ -56,7 +57,7 @@ func (s service) describeCrawler(_ *awsapi.Request, c *crawler.Crawler) map[stri
 
 func (s service) getCrawler() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "GetCrawler", Doc: "Returns a crawler.", Input: input("GetCrawlerRequest", namedCrawler),
+		Name: "GetCrawler", Doc: "Returns a crawler.", Input: shapes.Structure("GetCrawlerRequest", namedCrawler),
 		Errors: []string{codeEntityNotFound}, Resource: crawlerARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			c, err := s.crawlers.Get(ctx, crawlerID(r, r.Text("Name")))
@@ -82,7 +83,7 @@ func (s service) withCrawlers(respond func(*awsapi.Request, []crawler.Crawler) (
 
 func (s service) batchGetCrawlers() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "BatchGetCrawlers", Doc: "Returns crawlers by name.", Input: input("BatchGetCrawlersRequest", required("CrawlerNames", crawlerNames, "the crawlers")),
+		Name: "BatchGetCrawlers", Doc: "Returns crawlers by name.", Input: shapes.Structure("BatchGetCrawlersRequest", shapes.Required("CrawlerNames", crawlerNames, "the crawlers")),
 		Resource: func(r *awsapi.Request) (string, error) {
 			return crawlerID(r, append(texts(r.Struct, "CrawlerNames"), "*")[0]).ARN(), nil
 		},
@@ -105,7 +106,7 @@ func (s service) batchGetCrawlers() awsapi.Operation {
 
 func (s service) getCrawlers() awsapi.Operation {
 	return awsapi.Operation{
-		Name: "GetCrawlers", Doc: "Lists crawlers, sorted by name, at most 100 on a page.", Input: input("GetCrawlersRequest", paging(1000)...), Resource: awsapi.WholeAccount,
+		Name: "GetCrawlers", Doc: "Lists crawlers, sorted by name, at most 100 on a page.", Input: shapes.Structure("GetCrawlersRequest", paging(1000)...), Resource: awsapi.WholeAccount,
 		Handle: s.withCrawlers(func(r *awsapi.Request, all []crawler.Crawler) (shape.Reply, error) {
 			arn := func(c *crawler.Crawler) string { return c.ID().ARN() }
 			all, err := deny.Filter(r.Authorize, all, arn, "glue:GetCrawlers", "glue:GetCrawler")
@@ -120,7 +121,7 @@ func (s service) getCrawlers() awsapi.Operation {
 func (s service) listCrawlers() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListCrawlers", Doc: "Lists the names of crawlers, at most 100 on a page.", Resource: awsapi.WholeAccount,
-		Input: input("ListCrawlersRequest", append(paging(1000), optional("Tags", tagMap, "only crawlers with all of these tags"))...),
+		Input: shapes.Structure("ListCrawlersRequest", append(paging(1000), shapes.Optional("Tags", tagMap, "only crawlers with all of these tags"))...),
 		Handle: s.withCrawlers(func(r *awsapi.Request, all []crawler.Crawler) (shape.Reply, error) {
 			var tags map[string]string
 			if err := take(r, "Tags", &tags); err != nil {
@@ -140,7 +141,7 @@ func (s service) listCrawlers() awsapi.Operation {
 func (s service) getCrawlerMetrics() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetCrawlerMetrics", Doc: "Returns how long crawlers take, and how many tables their last crawls changed.", Resource: awsapi.WholeAccount,
-		Input: input("GetCrawlerMetricsRequest", append(paging(1000), optional("CrawlerNameList", crawlerNames, "the crawlers; all by default"))...),
+		Input: shapes.Structure("GetCrawlerMetricsRequest", append(paging(1000), shapes.Optional("CrawlerNameList", crawlerNames, "the crawlers; all by default"))...),
 		Handle: s.withCrawlers(func(r *awsapi.Request, all []crawler.Crawler) (shape.Reply, error) {
 			if names := texts(r.Struct, "CrawlerNameList"); len(names) > 0 {
 				all = slices.DeleteFunc(all, func(c crawler.Crawler) bool { return !slices.Contains(names, c.Name) })
@@ -174,7 +175,7 @@ func (s service) crawlerMetrics(_ *awsapi.Request, c *crawler.Crawler) map[strin
 func (s service) listCrawls() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListCrawls", Doc: "Lists the last 20 crawls of a crawler, newest first.",
-		Input:  input("ListCrawlsRequest", append([]shape.Member{ofCrawler, missing("Filters", shape.List)}, paging(1000)...)...),
+		Input:  shapes.Structure("ListCrawlsRequest", append([]shape.Member{ofCrawler, missing("Filters", shape.List)}, paging(1000)...)...),
 		Errors: []string{codeEntityNotFound}, Resource: crawlerARN("CrawlerName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			c, err := s.crawlers.Get(ctx, crawlerID(r, r.Text("CrawlerName")))

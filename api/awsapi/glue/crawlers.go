@@ -7,21 +7,22 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 var (
-	namedCrawler = required("Name", name, "the crawler")
-	ofCrawler    = required("CrawlerName", name, "the crawler")
-	schedule     = optional("Schedule", &shape.Shape{Kind: shape.String, Name: "CronExpression", Bounds: shape.Between(0, 256)},
+	namedCrawler = shapes.Required("Name", name, "the crawler")
+	ofCrawler    = shapes.Required("CrawlerName", name, "the crawler")
+	schedule     = shapes.Optional("Schedule", shapes.Text(0, 256),
 		"such as `cron(15 12 * * ? *)`, in UTC; empty for none")
 
-	crawlerTargets = input("CrawlerTargets",
-		optional("S3Targets", list("S3TargetList", input("S3Target",
-			required("Path", location, "a folder: `s3://BUCKET/FOLDER/`"),
-			optional("Exclusions", list("PathList", name, 100), "glob patterns of keys to skip, relative to the folder"),
-			optional("SampleSize", &shape.Shape{Kind: shape.Integer, Name: "NullableInteger", Bounds: shape.Between(1, 249)}, "files to read in each folder; all by default"),
+	crawlerTargets = shapes.Structure("CrawlerTargets",
+		shapes.Optional("S3Targets", shapes.List(shapes.Structure("S3Target",
+			shapes.Required("Path", location, "a folder: `s3://BUCKET/FOLDER/`"),
+			shapes.Optional("Exclusions", shapes.List(name, 0, 100), "glob patterns of keys to skip, relative to the folder"),
+			shapes.Optional("SampleSize", shapes.Integer(1, 249), "files to read in each folder; all by default"),
 			missing("ConnectionName", shape.String), missing("EventQueueArn", shape.String), missing("DlqEventQueueArn", shape.String),
-		), 100), "the folders"),
+		), 0, 100), "the folders"),
 		missing("JdbcTargets", shape.List), missing("MongoDBTargets", shape.List), missing("DynamoDBTargets", shape.List), missing("CatalogTargets", shape.List),
 		missing("DeltaTargets", shape.List), missing("IcebergTargets", shape.List), missing("HudiTargets", shape.List), missing("LineageTargets", shape.List),
 	)
@@ -32,20 +33,20 @@ func crawlerDefinition(creating bool) []shape.Member {
 		{Name: "Role", Shape: text, Required: creating, Doc: "stored and returned, but not used"},
 		{Name: "Targets", Shape: crawlerTargets, Required: creating, Doc: "what to crawl"},
 		{Name: "DatabaseName", Shape: name, Required: creating, Doc: "gets the tables, and is created if it is missing"},
-		optional("Description", text, "free text"),
+		shapes.Optional("Description", text, "free text"),
 		schedule,
-		optional("TablePrefix", &shape.Shape{Kind: shape.String, Name: "TablePrefix", Bounds: shape.Between(0, 128), Pattern: line}, "begins the names of new tables"),
-		optional("SchemaChangePolicy", input("SchemaChangePolicy",
-			optional("UpdateBehavior", enum("UpdateBehavior", crawler.Log, crawler.Update), "for changed columns; UPDATE_IN_DATABASE by default"),
-			optional("DeleteBehavior", enum("DeleteBehavior", crawler.Log, crawler.Delete, crawler.Deprecate), "for folders that are gone; DEPRECATE_IN_DATABASE by default"),
+		shapes.Optional("TablePrefix", shapes.Matching(0, 128, line), "begins the names of new tables"),
+		shapes.Optional("SchemaChangePolicy", shapes.Structure("SchemaChangePolicy",
+			shapes.Optional("UpdateBehavior", shapes.Enum(crawler.Log, crawler.Update), "for changed columns; UPDATE_IN_DATABASE by default"),
+			shapes.Optional("DeleteBehavior", shapes.Enum(crawler.Log, crawler.Delete, crawler.Deprecate), "for folders that are gone; DEPRECATE_IN_DATABASE by default"),
 		), "what later crawls change"),
-		optional("RecrawlPolicy", input("RecrawlPolicy",
-			optional("RecrawlBehavior", enum("RecrawlBehavior", crawler.Everything, crawler.NewFoldersOnly, "CRAWL_EVENT_MODE"), "CRAWL_EVENT_MODE is rejected"),
+		shapes.Optional("RecrawlPolicy", shapes.Structure("RecrawlPolicy",
+			shapes.Optional("RecrawlBehavior", shapes.Enum(crawler.Everything, crawler.NewFoldersOnly, "CRAWL_EVENT_MODE"), "CRAWL_EVENT_MODE is rejected"),
 		), "what later crawls read"),
-		optional("Configuration", text, "JSON; see [crawlers](query/crawlers.md#configuration)"),
-		optional("Classifiers", &shape.Shape{Kind: shape.List, Name: unavailable, Element: name, Bounds: shape.Between(0, 50)}, "not supported: it must be empty"),
-		optional("LineageConfiguration", input("LineageConfiguration", optional("CrawlerLineageSettings", enum("CrawlerLineageSettings", "DISABLE"), "the default")), "lineage is not supported"),
-		optional("LakeFormationConfiguration", input("LakeFormationConfiguration", missing("UseLakeFormationCredentials", shape.Boolean), missing("AccountId", shape.String)),
+		shapes.Optional("Configuration", text, "JSON; see [crawlers](query/crawlers.md#configuration)"),
+		shapes.Unsupported("Classifiers", shapes.List(name, 0, 50)),
+		shapes.Optional("LineageConfiguration", shapes.Structure("LineageConfiguration", shapes.Optional("CrawlerLineageSettings", shapes.Enum("DISABLE"), "the default")), "lineage is not supported"),
+		shapes.Optional("LakeFormationConfiguration", shapes.Structure("LakeFormationConfiguration", missing("UseLakeFormationCredentials", shape.Boolean), missing("AccountId", shape.String)),
 			"Lake Formation is not supported"),
 		missing("CrawlerSecurityConfiguration", shape.String),
 	}
@@ -73,7 +74,7 @@ type crawlerCommand struct {
 
 func (c crawlerCommand) operation() awsapi.Operation {
 	return awsapi.Operation{
-		Name: c.name, Doc: c.doc, Input: input(c.name+"Request", c.members...),
+		Name: c.name, Doc: c.doc, Input: shapes.Structure(c.name+"Request", c.members...),
 		Errors: append(c.errors, codeEntityNotFound), Resource: crawlerARN(c.members[0].Name),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			return nothing(c.do(ctx, r, crawlerID(r, r.Text(c.members[0].Name))))
@@ -89,7 +90,7 @@ func (s service) crawlerOperations() (all []awsapi.Operation) {
 		return byID(func(ctx context.Context, id crawler.ID) error { return s.crawlers.PauseSchedule(ctx, id, pause) })
 	}
 	named, of, running := []shape.Member{namedCrawler}, []shape.Member{ofCrawler}, []string{crawler.CodeRunning}
-	create := slices.Concat(named, crawlerDefinition(true), []shape.Member{optional("Tags", tagMap, "the crawler's tags")})
+	create := slices.Concat(named, crawlerDefinition(true), []shape.Member{shapes.Optional("Tags", tagMap, "the crawler's tags")})
 	for _, c := range []crawlerCommand{
 		{"CreateCrawler", "Creates a crawler, which runs with the caller's rights.", create, []string{codeAlreadyExists, codeNumberLimitExceeded}, s.createCrawler},
 		{"UpdateCrawler", "Replaces the given settings. The crawler then runs with the caller's rights.", slices.Concat(named, crawlerDefinition(false)), running, s.updateCrawler},

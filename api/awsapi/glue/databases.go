@@ -8,17 +8,18 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
-var databaseInput = input("DatabaseInput",
-	required("Name", name, "the database name, stored in lower case"),
-	optional("Description", text, "free text"),
-	optional("LocationUri", &shape.Shape{Kind: shape.String, Name: "URI", Bounds: shape.Between(1, 1024)}, "stored and returned, but not used"),
-	optional("Parameters", parameters, "stored and returned, but not used"),
-	optional("CreateTableDefaultPermissions", list("PrincipalPermissionsList", input("PrincipalPermissions",
-		optional("Principal", input("DataLakePrincipal", optional("DataLakePrincipalIdentifier", name, "its name or ARN")), "a principal"),
-		optional("Permissions", list("PermissionList", name, 100), "its permissions"),
-	), 100), "stored and returned; only policies decide access"),
+var databaseInput = shapes.Structure("DatabaseInput",
+	shapes.Required("Name", name, "the database name, stored in lower case"),
+	shapes.Optional("Description", text, "free text"),
+	shapes.Optional("LocationUri", shapes.Text(1, 1024), "stored and returned, but not used"),
+	shapes.Optional("Parameters", parameters, "stored and returned, but not used"),
+	shapes.Optional("CreateTableDefaultPermissions", shapes.List(shapes.Structure("PrincipalPermissions",
+		shapes.Optional("Principal", shapes.Structure("DataLakePrincipal", shapes.Optional("DataLakePrincipalIdentifier", name, "its name or ARN")), "a principal"),
+		shapes.Optional("Permissions", shapes.List(name, 0, 100), "its permissions"),
+	), 0, 100), "stored and returned; only policies decide access"),
 	missing("TargetDatabase", shape.Structure), missing("FederatedDatabase", shape.Structure),
 )
 
@@ -34,8 +35,8 @@ func describeDatabase(r *awsapi.Request, d *catalog.Database) any {
 func (s service) createDatabase() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "CreateDatabase", Doc: "Creates a database, which holds tables.",
-		Input: input("CreateDatabaseRequest",
-			required("DatabaseInput", databaseInput, "the database"), optional("Tags", tagMap, "tags of the database"),
+		Input: shapes.Structure("CreateDatabaseRequest",
+			shapes.Required("DatabaseInput", databaseInput, "the database"), shapes.Optional("Tags", tagMap, "tags of the database"),
 		),
 		Errors: []string{codeAlreadyExists, codeNumberLimitExceeded},
 		Resource: func(r *awsapi.Request) (string, error) {
@@ -58,7 +59,7 @@ func (s service) createDatabase() awsapi.Operation {
 func (s service) updateDatabase() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateDatabase", Doc: "Replaces the settings of a database. Its tags and tables are kept.",
-		Input:  input("UpdateDatabaseRequest", required("Name", name, "the database"), required("DatabaseInput", databaseInput, "the complete new settings; the name cannot change")),
+		Input:  shapes.Structure("UpdateDatabaseRequest", shapes.Required("Name", name, "the database"), shapes.Required("DatabaseInput", databaseInput, "the complete new settings; the name cannot change")),
 		Errors: []string{codeEntityNotFound, codeNumberLimitExceeded}, Resource: databaseARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var in catalog.DatabaseInput
@@ -73,7 +74,7 @@ func (s service) updateDatabase() awsapi.Operation {
 func (s service) getDatabase() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetDatabase", Doc: "Returns a database.",
-		Input:  input("GetDatabaseRequest", required("Name", name, "the database")),
+		Input:  shapes.Structure("GetDatabaseRequest", shapes.Required("Name", name, "the database")),
 		Errors: []string{codeEntityNotFound}, Resource: databaseARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			d, err := s.catalog.Database(ctx, r.Caller.Realm, r.Text("Name"))
@@ -89,7 +90,7 @@ func (s service) getDatabases() awsapi.Operation {
 	const most = 100
 	return awsapi.Operation{
 		Name: "GetDatabases", Doc: "Lists databases, sorted by name.",
-		Input:    input("GetDatabasesRequest", paging(most)...),
+		Input:    shapes.Structure("GetDatabasesRequest", paging(most)...),
 		Resource: func(r *awsapi.Request) (string, error) { return catalog.ARN(r.Caller.Realm, "", ""), nil },
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			all, err := s.catalog.Databases(ctx, r.Caller.Realm)
@@ -107,7 +108,7 @@ func (s service) getDatabases() awsapi.Operation {
 func (s service) deleteDatabase() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DeleteDatabase", Doc: "Deletes a database and its tables. Data files are not deleted.",
-		Input:  input("DeleteDatabaseRequest", required("Name", name, "the database")),
+		Input:  shapes.Structure("DeleteDatabaseRequest", shapes.Required("Name", name, "the database")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: databaseARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			tables, err := s.catalog.Tables(ctx, r.Caller.Realm, r.Text("Name"))

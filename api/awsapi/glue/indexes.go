@@ -8,18 +8,19 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
-var partitionIndexes = list("PartitionIndexList", input("PartitionIndex",
-	required("Keys", &shape.Shape{Kind: shape.List, Name: "KeyList", Bounds: shape.Between(1, 100), Element: name}, "partition keys of the table"),
-	required("IndexName", name, "unique in the table"),
-), 3)
+var partitionIndexes = shapes.List(shapes.Structure("PartitionIndex",
+	shapes.Required("Keys", shapes.List(name, 1, 100), "partition keys of the table"),
+	shapes.Required("IndexName", name, "unique in the table"),
+), 0, 3)
 
 func (s service) getPartitionIndexes() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetPartitionIndexes", Doc: "Lists the partition indexes that a table was created with.",
-		Input: input("GetPartitionIndexesRequest", database, required("TableName", name, "the table"),
-			optional("NextToken", token, "ignored: all indexes fit on one page")),
+		Input: shapes.Structure("GetPartitionIndexesRequest", database, shapes.Required("TableName", name, "the table"),
+			shapes.Optional("NextToken", token, "ignored: all indexes fit on one page")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			indexes, table, err := s.catalog.PartitionIndexes(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"))

@@ -5,30 +5,30 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // paging are the members of operations that answer in pages.
 func paging(most int64) []shape.Member {
 	return []shape.Member{
-		optional("NextToken", token, "the token from the previous page"),
-		optional("MaxResults", &shape.Shape{Kind: shape.Integer, Name: "PageSize", Bounds: shape.Between(1, most)}, "page size; the maximum is the default"),
+		shapes.Optional("NextToken", token, "the token from the previous page"),
+		shapes.Optional("MaxResults", shapes.Integer(1, most), "page size; the maximum is the default"),
 	}
 }
 
 // paged is the page that a request asks for, and the token of the next. Its order must be that
 // of the keys as compare has it, so that nothing is left out that stays while pages are read.
 func paged[T any](r *awsapi.Request, all []T, most int64, key func(*T) string, behind func(key, last string) bool) (page []T, next string, err error) {
-	if r.Has("NextToken") {
-		last, err := base64.RawURLEncoding.DecodeString(r.Text("NextToken"))
-		if err != nil {
-			return nil, "", &awsapi.Error{Code: codeInvalidInput, Message: "NextToken is invalid. Use the token from the previous response."}
-		}
-		for len(all) > 0 && !behind(key(&all[0]), string(last)) {
-			all = all[1:]
-		}
+	last, err := base64.RawURLEncoding.DecodeString(r.Text("NextToken"))
+	if err != nil {
+		return nil, "", &awsapi.Error{Code: codeInvalidInput, Message: "NextToken is invalid. Use the token from the previous response."}
 	}
-	page = all[:min(len(all), int(r.Int("MaxResults", most)), int(most))]
-	if len(page) < len(all) {
+	begun := !r.Has("NextToken")
+	page, more := shapes.Page(all, min(r.Int("MaxResults", most), most), func(item T) bool {
+		begun = begun || behind(key(&item), string(last))
+		return begun
+	})
+	if more {
 		next = base64.RawURLEncoding.EncodeToString([]byte(key(&page[len(page)-1])))
 	}
 	return page, next, nil

@@ -8,14 +8,15 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
-var table = required("TableName", name, "the table")
+var table = shapes.Required("TableName", name, "the table")
 
 func (s service) createPartition() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "CreatePartition", Doc: "Adds a partition to a table.",
-		Input:  input("CreatePartitionRequest", database, table, required("PartitionInput", partitionInput, "the partition")),
+		Input:  shapes.Structure("CreatePartitionRequest", database, table, shapes.Required("PartitionInput", partitionInput, "the partition")),
 		Errors: []string{codeEntityNotFound, codeAlreadyExists, codeNumberLimitExceeded}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var in catalog.Partition
@@ -34,8 +35,8 @@ func (s service) createPartition() awsapi.Operation {
 func (s service) batchCreatePartition() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "BatchCreatePartition", Doc: "Adds partitions to a table. Each succeeds or fails individually.",
-		Input: input("BatchCreatePartitionRequest", database, table,
-			required("PartitionInputList", list("PartitionInputList", partitionInput, 100), "the partitions")),
+		Input: shapes.Structure("BatchCreatePartitionRequest", database, table,
+			shapes.Required("PartitionInputList", shapes.List(partitionInput, 0, 100), "the partitions")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var in []catalog.Partition
@@ -66,7 +67,7 @@ func faults(of []catalog.Partition, failed []error) (shape.Reply, error) {
 func (s service) deletePartition() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DeletePartition", Doc: "Deletes a partition of a table. Data files are not deleted.",
-		Input:  input("DeletePartitionRequest", database, table, required("PartitionValues", values, "the partition's values")),
+		Input:  shapes.Structure("DeletePartitionRequest", database, table, shapes.Required("PartitionValues", values, "the partition's values")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var of []string
@@ -81,8 +82,8 @@ func (s service) deletePartition() awsapi.Operation {
 func (s service) batchDeletePartition() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "BatchDeletePartition", Doc: "Deletes partitions of a table. Each succeeds or fails individually.",
-		Input: input("BatchDeletePartitionRequest", database, table,
-			required("PartitionsToDelete", list("BatchDeletePartitionValueList", partitionValues, 25), "the partitions")),
+		Input: shapes.Structure("BatchDeletePartitionRequest", database, table,
+			shapes.Required("PartitionsToDelete", shapes.List(partitionValues, 0, 25), "the partitions")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var in []catalog.Partition
@@ -101,20 +102,20 @@ func (s service) batchDeletePartition() awsapi.Operation {
 	}
 }
 
-var segment = input("Segment",
-	required("SegmentNumber", &shape.Shape{Kind: shape.Integer, Name: "NonNegativeInteger", Bounds: shape.AtLeast(0)}, "the segment to return, counted from 0"),
-	required("TotalSegments", &shape.Shape{Kind: shape.Integer, Name: "TotalSegmentsInteger", Bounds: shape.Between(1, 10)}, "the number of segments"),
+var segment = shapes.Structure("Segment",
+	shapes.Required("SegmentNumber", &shape.Shape{Kind: shape.Integer, Name: "NonNegativeInteger", Bounds: shape.AtLeast(0)}, "the segment to return, counted from 0"),
+	shapes.Required("TotalSegments", shapes.Integer(1, 10), "the number of segments"),
 )
 
 func (s service) getPartitions() awsapi.Operation {
 	const most = 1000
 	return awsapi.Operation{
 		Name: "GetPartitions", Doc: "Lists the partitions of a table, sorted by their values.",
-		Input: input("GetPartitionsRequest", append([]shape.Member{
+		Input: shapes.Structure("GetPartitionsRequest", append([]shape.Member{
 			database, table,
-			optional("Expression", filter, "conditions on partition keys, with comparisons, IN, BETWEEN, LIKE, IS NULL, AND, OR and NOT: `year = '2026' AND month >= '11'`"),
-			optional("Segment", segment, "one segment of the partitions, for reading in parallel"),
-			optional("ExcludeColumnSchema", boolean, "omit the columns from the response"),
+			shapes.Optional("Expression", filter, "conditions on partition keys, with comparisons, IN, BETWEEN, LIKE, IS NULL, AND, OR and NOT: `year = '2026' AND month >= '11'`"),
+			shapes.Optional("Segment", segment, "one segment of the partitions, for reading in parallel"),
+			shapes.Optional("ExcludeColumnSchema", boolean, "omit the columns from the response"),
 		}, paging(most)...)...),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -183,12 +184,12 @@ func describePartitions(r *awsapi.Request, page []catalog.Partition, t *catalog.
 	return all
 }
 
-var partitionValues = input("PartitionValueList", required("Values", values, "the partition's values"))
+var partitionValues = shapes.Structure("PartitionValueList", shapes.Required("Values", values, "the partition's values"))
 
 func (s service) getPartition() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetPartition", Doc: "Returns a partition.",
-		Input:  input("GetPartitionRequest", database, table, required("PartitionValues", values, "the partition's values")),
+		Input:  shapes.Structure("GetPartitionRequest", database, table, shapes.Required("PartitionValues", values, "the partition's values")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			found, t, err := s.catalog.FindPartitions(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), [][]string{texts(r.Struct, "PartitionValues")})
@@ -206,8 +207,8 @@ func (s service) getPartition() awsapi.Operation {
 func (s service) batchGetPartition() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "BatchGetPartition", Doc: "Returns partitions by their values, and omits those that do not exist.",
-		Input: input("BatchGetPartitionRequest", database, table,
-			required("PartitionsToGet", list("BatchGetPartitionValueList", partitionValues, 1000), "the partitions")),
+		Input: shapes.Structure("BatchGetPartitionRequest", database, table,
+			shapes.Required("PartitionsToGet", shapes.List(partitionValues, 0, 1000), "the partitions")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var wanted [][]string
@@ -233,8 +234,8 @@ func (s service) batchGetPartition() awsapi.Operation {
 }
 
 var partitionUpdate = []shape.Member{
-	required("PartitionValueList", values, "the partition's values"),
-	required("PartitionInput", input("PartitionInput", append([]shape.Member{optional("Values", values, "the same values: they cannot change")},
+	shapes.Required("PartitionValueList", values, "the partition's values"),
+	shapes.Required("PartitionInput", shapes.Structure("PartitionInput", append([]shape.Member{shapes.Optional("Values", values, "the same values: they cannot change")},
 		partitionInput.Members[1:]...)...), "the complete new definition"),
 }
 
@@ -254,7 +255,7 @@ func (s service) changePartition(ctx context.Context, r *awsapi.Request, c parti
 func (s service) updatePartition() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdatePartition", Doc: "Replaces the definition of a partition.",
-		Input:  input("UpdatePartitionRequest", append([]shape.Member{database, table}, partitionUpdate...)...),
+		Input:  shapes.Structure("UpdatePartitionRequest", append([]shape.Member{database, table}, partitionUpdate...)...),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var change partitionChange
@@ -269,8 +270,8 @@ func (s service) updatePartition() awsapi.Operation {
 func (s service) batchUpdatePartition() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "BatchUpdatePartition", Doc: "Replaces the definitions of partitions. Each succeeds or fails individually.",
-		Input: input("BatchUpdatePartitionRequest", database, table,
-			required("Entries", list("BatchUpdatePartitionRequestEntryList", input("BatchUpdatePartitionRequestEntry", partitionUpdate...), 100), "the updates")),
+		Input: shapes.Structure("BatchUpdatePartitionRequest", database, table,
+			shapes.Required("Entries", shapes.List(shapes.Structure("BatchUpdatePartitionRequestEntry", partitionUpdate...), 0, 100), "the updates")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var changes []partitionChange

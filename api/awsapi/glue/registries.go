@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // available is the status of registries, schemas and versions: they are what they are to be at once.
@@ -26,8 +27,8 @@ func wholeCatalog(r *awsapi.Request) (string, error) { return catalog.ARN(r.Call
 func (s service) createRegistry() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "CreateRegistry", Doc: "Creates a registry, which holds record schemas.",
-		Input: input("CreateRegistryInput",
-			required("RegistryName", registryName, "the registry's name"), optional("Description", text, "free text"), optional("Tags", tagMap, "stored and returned, but not used")),
+		Input: shapes.Structure("CreateRegistryInput",
+			shapes.Required("RegistryName", registryName, "the registry's name"), shapes.Optional("Description", text, "free text"), shapes.Optional("Tags", tagMap, "stored and returned, but not used")),
 		Errors: []string{codeAlreadyExists, codeNumberLimitExceeded, codeConcurrentModification},
 		Resource: func(r *awsapi.Request) (string, error) {
 			return catalog.RegistryARN(r.Caller.Realm, r.Text("RegistryName")), nil
@@ -58,7 +59,7 @@ func describeRegistry(r *awsapi.Request, one *catalog.Registry) map[string]any {
 func (s service) getRegistry() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetRegistry", Doc: "Returns a registry.",
-		Input:  input("GetRegistryInput", required("RegistryId", registryID, "the registry")),
+		Input:  shapes.Structure("GetRegistryInput", shapes.Required("RegistryId", registryID, "the registry")),
 		Errors: []string{codeEntityNotFound}, Resource: registryARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			name, err := registryOf(r.Caller.Realm, r.Inner("RegistryId"))
@@ -77,7 +78,7 @@ func (s service) getRegistry() awsapi.Operation {
 func (s service) updateRegistry() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateRegistry", Doc: "Replaces the description of a registry.",
-		Input:  input("UpdateRegistryInput", required("RegistryId", registryID, "the registry"), required("Description", text, "the new description")),
+		Input:  shapes.Structure("UpdateRegistryInput", shapes.Required("RegistryId", registryID, "the registry"), shapes.Required("Description", text, "the new description")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: registryARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			name, err := registryOf(r.Caller.Realm, r.Inner("RegistryId"))
@@ -96,7 +97,7 @@ func (s service) listRegistries() awsapi.Operation {
 	const most = 100
 	return awsapi.Operation{
 		Name: "ListRegistries", Doc: "Lists registries, sorted by name.",
-		Input: input("ListRegistriesInput", paging(most)...), Resource: wholeCatalog,
+		Input: shapes.Structure("ListRegistriesInput", paging(most)...), Resource: wholeCatalog,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			all, err := s.catalog.Registries(ctx, r.Caller.Realm)
 			if err == nil {
@@ -114,7 +115,7 @@ func (s service) listRegistries() awsapi.Operation {
 func (s service) deleteRegistry() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DeleteRegistry", Doc: "Deletes a registry and its schemas.",
-		Input:  input("DeleteRegistryInput", required("RegistryId", registryID, "the registry")),
+		Input:  shapes.Structure("DeleteRegistryInput", shapes.Required("RegistryId", registryID, "the registry")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: registryARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			name, err := registryOf(r.Caller.Realm, r.Inner("RegistryId"))

@@ -8,39 +8,32 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // The shapes of the schema registry.
 var (
-	registryName = &shape.Shape{Kind: shape.String, Name: "SchemaRegistryNameString", Bounds: shape.Between(1, 255), Pattern: shape.Regexp(`[a-zA-Z0-9-_$#.]+`, "example", "two words")}
-	glueARN      = &shape.Shape{
-		Kind: shape.String, Name: "GlueResourceArn", Bounds: shape.Between(1, 10240),
-		Pattern: shape.Regexp(`arn:aws(-(cn|us-gov|iso(-[bef])?))?:glue:.*`, "arn:aws:glue:us-east-1:000000000000:registry/example", "arn:aws:s3:::example"),
-	}
+	registryName = shapes.Matching(1, 255, shape.Regexp(`[a-zA-Z0-9-_$#.]+`, "example", "two words"))
+	glueARN      = shapes.Matching(1, 10240,
+		shape.Regexp(`arn:aws(-(cn|us-gov|iso(-[bef])?))?:glue:.*`, "arn:aws:glue:us-east-1:000000000000:registry/example", "arn:aws:s3:::example"))
 	tagMap = &shape.Shape{
-		Kind: shape.Map, Name: "TagsMap", Bounds: shape.Between(0, 50), Key: &shape.Shape{Kind: shape.String, Name: "TagKey", Bounds: shape.Between(1, 128)},
-		Element: &shape.Shape{Kind: shape.String, Name: "TagValue", Bounds: shape.Between(0, 256)},
+		Kind: shape.Map, Name: "TagsMap", Bounds: shape.Between(0, 50), Key: shapes.Text(1, 128),
+		Element: shapes.Text(0, 256),
 	}
-	registryID = input("RegistryId", optional("RegistryName", registryName, "its name"), optional("RegistryArn", glueARN, "the registry's ARN, instead of its name"))
-	schemaID   = input("SchemaId",
-		optional("SchemaArn", glueARN, "its ARN"), optional("SchemaName", registryName, "the schema's name, instead of its ARN"), optional("RegistryName", registryName, "the registry's name, required with SchemaName"))
-	definition = &shape.Shape{Kind: shape.String, Name: "SchemaDefinitionString", Bounds: shape.Between(1, 170_000), Pattern: &shape.Pattern{
+	registryID = shapes.Structure("RegistryId", shapes.Optional("RegistryName", registryName, "its name"), shapes.Optional("RegistryArn", glueARN, "the registry's ARN, instead of its name"))
+	schemaID   = shapes.Structure("SchemaId",
+		shapes.Optional("SchemaArn", glueARN, "its ARN"), shapes.Optional("SchemaName", registryName, "the schema's name, instead of its ARN"), shapes.Optional("RegistryName", registryName, "the registry's name, required with SchemaName"))
+	definition = shapes.Matching(1, 170_000, &shape.Pattern{
 		Text: `.*\S.*`, Match: func(b []byte) bool { return len(bytes.TrimSpace(b)) > 0 }, Good: "{}", Bad: " ",
-	}}
-	dataFormat = enum("DataFormat", "AVRO", "JSON", "PROTOBUF")
-	mode       = enum("Compatibility", "NONE", "DISABLED", "BACKWARD", "BACKWARD_ALL", "FORWARD", "FORWARD_ALL", "FULL", "FULL_ALL")
-	versionID  = &shape.Shape{
-		Kind: shape.String, Name: "SchemaVersionIdString", Bounds: shape.Between(36, 36),
-		Pattern: shape.Regexp(`[a-f0-9]{8}-[a-f0-9]{4}-[a-f0-9]{4}-[a-f0-9]{4}-[a-f0-9]{12}`, "b7b4a7f0-9c96-4e4a-a687-fb5de9ef0c63", "b7b4a7f0-9c96-4e4a-a687-fb5de9ef0c6g"),
-	}
-	versionNumber = input("SchemaVersionNumber",
-		optional("LatestVersion", boolean, "selects the latest version"), optional("VersionNumber", &shape.Shape{Kind: shape.Integer, Name: "VersionLongNumber", Bounds: shape.Between(1, 100_000)}, "a version number, instead of LatestVersion"))
+	})
+	dataFormat = shapes.Enum("AVRO", "JSON", "PROTOBUF")
+	mode       = shapes.Enum("NONE", "DISABLED", "BACKWARD", "BACKWARD_ALL", "FORWARD", "FORWARD_ALL", "FULL", "FULL_ALL")
+	versionID  = shapes.Matching(36, 36,
+		shape.Regexp(`[a-f0-9]{8}-[a-f0-9]{4}-[a-f0-9]{4}-[a-f0-9]{4}-[a-f0-9]{12}`, "b7b4a7f0-9c96-4e4a-a687-fb5de9ef0c63", "b7b4a7f0-9c96-4e4a-a687-fb5de9ef0c6g"))
+	versionNumber = shapes.Structure("SchemaVersionNumber",
+		shapes.Optional("LatestVersion", boolean, "selects the latest version"), shapes.Optional("VersionNumber", shapes.Integer(1, 100_000), "a version number, instead of LatestVersion"))
 )
-
-func enum(name string, values ...string) *shape.Shape {
-	return &shape.Shape{Kind: shape.String, Name: name, Enum: values}
-}
 
 func invalidInput(message string) error {
 	return &awsapi.Error{Code: codeInvalidInput, Message: message}

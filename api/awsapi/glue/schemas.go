@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/catalog/schema"
 	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func schemaARN(r *awsapi.Request) (string, error) {
@@ -34,13 +35,13 @@ func newSchema(r *awsapi.Request) (s catalog.Schema, err error) {
 func (s service) createSchema() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "CreateSchema", Doc: "Creates a record schema, and its first version if a definition is given.",
-		Input: input("CreateSchemaInput",
-			optional("RegistryId", registryID, "the registry; default-registry by default, which is created if needed"),
-			required("SchemaName", registryName, "the schema's name"),
-			required("DataFormat", dataFormat, "the schema format; PROTOBUF is not supported"),
-			optional("Compatibility", mode, "the compatibility mode for new versions; BACKWARD by default"),
-			optional("Description", text, "free text"), optional("Tags", tagMap, "stored and returned, but not used"),
-			optional("SchemaDefinition", definition, "the definition of the first version"),
+		Input: shapes.Structure("CreateSchemaInput",
+			shapes.Optional("RegistryId", registryID, "the registry; default-registry by default, which is created if needed"),
+			shapes.Required("SchemaName", registryName, "the schema's name"),
+			shapes.Required("DataFormat", dataFormat, "the schema format; PROTOBUF is not supported"),
+			shapes.Optional("Compatibility", mode, "the compatibility mode for new versions; BACKWARD by default"),
+			shapes.Optional("Description", text, "free text"), shapes.Optional("Tags", tagMap, "stored and returned, but not used"),
+			shapes.Optional("SchemaDefinition", definition, "the definition of the first version"),
 		),
 		Errors: []string{codeEntityNotFound, codeAlreadyExists, codeNumberLimitExceeded, codeConcurrentModification},
 		Resource: func(r *awsapi.Request) (string, error) {
@@ -91,7 +92,7 @@ func summary(r *awsapi.Request, one *catalog.Schema) map[string]any {
 func (s service) getSchema() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetSchema", Doc: "Returns a schema, without its definitions.",
-		Input:  input("GetSchemaInput", required("SchemaId", schemaID, "the schema")),
+		Input:  shapes.Structure("GetSchemaInput", shapes.Required("SchemaId", schemaID, "the schema")),
 		Errors: []string{codeEntityNotFound}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
@@ -110,10 +111,10 @@ func (s service) getSchema() awsapi.Operation {
 func (s service) updateSchema() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateSchema", Doc: "Changes the description, the compatibility or the checkpoint of a schema.",
-		Input: input("UpdateSchemaInput", required("SchemaId", schemaID, "the schema"),
-			optional("SchemaVersionNumber", versionNumber, "the new checkpoint: the oldest version that the _ALL modes compare a new version with"),
-			optional("Compatibility", mode, "for later versions; existing versions are not checked"),
-			optional("Description", text, "the new description"),
+		Input: shapes.Structure("UpdateSchemaInput", shapes.Required("SchemaId", schemaID, "the schema"),
+			shapes.Optional("SchemaVersionNumber", versionNumber, "the new checkpoint: the oldest version that the _ALL modes compare a new version with"),
+			shapes.Optional("Compatibility", mode, "for later versions; existing versions are not checked"),
+			shapes.Optional("Description", text, "the new description"),
 		),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -144,7 +145,7 @@ func (s service) listSchemas() awsapi.Operation {
 	const most = 100
 	return awsapi.Operation{
 		Name: "ListSchemas", Doc: "Lists the schemas of one registry or of all registries.",
-		Input:  input("ListSchemasInput", append([]shape.Member{optional("RegistryId", registryID, "the registry; all registries by default")}, paging(most)...)...),
+		Input:  shapes.Structure("ListSchemasInput", append([]shape.Member{shapes.Optional("RegistryId", registryID, "the registry; all registries by default")}, paging(most)...)...),
 		Errors: []string{codeEntityNotFound},
 		Resource: func(r *awsapi.Request) (string, error) {
 			if !r.Has("RegistryId") {
@@ -176,7 +177,7 @@ func (s service) listSchemas() awsapi.Operation {
 func (s service) deleteSchema() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DeleteSchema", Doc: "Deletes a schema and its versions.",
-		Input:  input("DeleteSchemaInput", required("SchemaId", schemaID, "the schema")),
+		Input:  shapes.Structure("DeleteSchemaInput", shapes.Required("SchemaId", schemaID, "the schema")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
@@ -194,7 +195,7 @@ func (s service) deleteSchema() awsapi.Operation {
 func (s service) checkSchema() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "CheckSchemaVersionValidity", Doc: "Checks whether a definition is valid.",
-		Input:    input("CheckSchemaVersionValidityInput", required("DataFormat", dataFormat, "the schema format; PROTOBUF is not supported"), required("SchemaDefinition", definition, "the definition")),
+		Input:    shapes.Structure("CheckSchemaVersionValidityInput", shapes.Required("DataFormat", dataFormat, "the schema format; PROTOBUF is not supported"), shapes.Required("SchemaDefinition", definition, "the definition")),
 		Resource: wholeCatalog,
 		Handle: func(_ context.Context, r *awsapi.Request) (shape.Reply, error) {
 			format := schema.Format(r.Text("DataFormat"))

@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -81,7 +82,7 @@ type service struct {
 // ofCatalog gives an operation what those of the Data Catalog have: a catalogue that is the
 // caller's own.
 func ofCatalog(op *awsapi.Operation) {
-	op.Input.Members = append([]shape.Member{optional("CatalogId", catalogID, "the caller's account, or empty")}, op.Input.Members...)
+	op.Input.Members = append([]shape.Member{shapes.Optional("CatalogId", catalogID, "the caller's account, or empty")}, op.Input.Members...)
 	handle := op.Handle
 	op.Handle = func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 		if id := r.Text("CatalogId"); id != "" && id != r.Caller.Account {

@@ -10,24 +10,25 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 var columnStatistics = func() *shape.Shape {
 	long, double := &shape.Shape{Kind: shape.Long, Name: "Long"}, &shape.Shape{Kind: shape.Double, Name: "Double"}
-	decimal := input("DecimalNumber",
-		required("UnscaledValue", &shape.Shape{Kind: shape.Blob, Name: "Blob"}, "in two's complement, big-endian"), required("Scale", integer, "digits after the point"))
-	count := func(of string) shape.Member { return optional("NumberOf"+of, long, "a count") }
+	decimal := shapes.Structure("DecimalNumber",
+		shapes.Required("UnscaledValue", &shape.Shape{Kind: shape.Blob, Name: "Blob"}, "in two's complement, big-endian"), shapes.Required("Scale", integer, "digits after the point"))
+	count := func(of string) shape.Member { return shapes.Optional("NumberOf"+of, long, "a count") }
 	data := func(kind string, members ...shape.Member) shape.Member {
-		return optional(kind+"ColumnStatisticsData", input(kind+"ColumnStatisticsData", append(members, count("Nulls"))...), "for the type "+strings.ToUpper(kind))
+		return shapes.Optional(kind+"ColumnStatisticsData", shapes.Structure(kind+"ColumnStatisticsData", append(members, count("Nulls"))...), "for the type "+strings.ToUpper(kind))
 	}
 	ordered := func(kind string, value *shape.Shape) shape.Member {
-		return data(kind, optional("MinimumValue", value, "the lowest value"), optional("MaximumValue", value, "the highest value"), count("DistinctValues"))
+		return data(kind, shapes.Optional("MinimumValue", value, "the lowest value"), shapes.Optional("MaximumValue", value, "the highest value"), count("DistinctValues"))
 	}
-	longest, average := optional("MaximumLength", long, "of the values"), optional("AverageLength", double, "of the values")
-	return input("ColumnStatistics",
-		required("ColumnName", name, "the column"), required("ColumnType", hiveType, "its type"), required("AnalyzedTime", timestamp, "when the statistics were computed"),
-		required("StatisticsData", input("ColumnStatisticsData",
-			required("Type", enum("ColumnStatisticsType", "BOOLEAN", "DATE", "DECIMAL", "DOUBLE", "LONG", "STRING", "BINARY"), "selects one of the other members"),
+	longest, average := shapes.Optional("MaximumLength", long, "of the values"), shapes.Optional("AverageLength", double, "of the values")
+	return shapes.Structure("ColumnStatistics",
+		shapes.Required("ColumnName", name, "the column"), shapes.Required("ColumnType", hiveType, "its type"), shapes.Required("AnalyzedTime", timestamp, "when the statistics were computed"),
+		shapes.Required("StatisticsData", shapes.Structure("ColumnStatisticsData",
+			shapes.Required("Type", shapes.Enum("BOOLEAN", "DATE", "DECIMAL", "DOUBLE", "LONG", "STRING", "BINARY"), "selects one of the other members"),
 			data("Boolean", count("Trues"), count("Falses")), data("String", longest, average, count("DistinctValues")), data("Binary", longest, average),
 			ordered("Date", timestamp), ordered("Decimal", decimal), ordered("Double", double), ordered("Long", long),
 		), "the statistics"))
@@ -45,18 +46,18 @@ func (s statistics) operations() []awsapi.Operation {
 			Name: verb + "ColumnStatisticsFor" + s.subject, Doc: doc + " column statistics of a " + strings.ToLower(s.subject) + ".",
 			Action: "glue:" + verb + s.subject, Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"), Handle: handle,
 		}
-		op.Input, op.Notes = input(op.Name+"Request", database, table, member), []string{"Policies name this operation `" + op.Action + "`."}
+		op.Input, op.Notes = shapes.Structure(op.Name+"Request", database, table, member), []string{"Policies name this operation `" + op.Action + "`."}
 		if s.subject == "Partition" {
-			op.Input.Members = append(op.Input.Members, required("PartitionValues", values, "the partition's values"))
+			op.Input.Members = append(op.Input.Members, shapes.Required("PartitionValues", values, "the partition's values"))
 		}
 		return op
 	}
-	update := operation("Update", "Stores", required("ColumnStatisticsList", list("UpdateColumnStatisticsList", columnStatistics, 25), "the statistics"), s.update)
+	update := operation("Update", "Stores", shapes.Required("ColumnStatisticsList", shapes.List(columnStatistics, 0, 25), "the statistics"), s.update)
 	update.Errors = append(update.Errors, codeNumberLimitExceeded)
 	update.Notes = append(update.Notes, "Runnel stores statistics for engines such as Trino, and does not use them. A table has room for 96 KiB, and its partitions together for about 5 MiB.")
 	return []awsapi.Operation{
-		operation("Get", "Returns", required("ColumnNames", list("GetColumnNamesList", name, 100), "the columns"), s.get), update,
-		operation("Delete", "Deletes", required("ColumnName", name, "the column"), func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+		operation("Get", "Returns", shapes.Required("ColumnNames", shapes.List(name, 0, 100), "the columns"), s.get), update,
+		operation("Delete", "Deletes", shapes.Required("ColumnName", name, "the column"), func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			return nothing(s.set(ctx, r, catalog.Statistics{strings.ToLower(r.Text("ColumnName")): nil}))
 		}),
 	}

@@ -10,11 +10,12 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/internal/lib/namepattern"
 	"github.com/runnel-io/runnel/stream"
 )
 
-var database = required("DatabaseName", name, "the database")
+var database = shapes.Required("DatabaseName", name, "the database")
 
 // about is a table of a request, for policies.
 func about(r *awsapi.Request, table string) (string, error) {
@@ -43,8 +44,8 @@ func describeTable(r *awsapi.Request, t *catalog.Table) any {
 func (s service) createTable() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "CreateTable", Doc: "Creates a table.",
-		Input: input("CreateTableRequest", database, required("TableInput", tableInput, "the table; its name is stored in lower case"),
-			optional("PartitionIndexes", partitionIndexes, "stored and returned by GetPartitionIndexes"), missing("OpenTableFormatInput", shape.Structure)),
+		Input: shapes.Structure("CreateTableRequest", database, shapes.Required("TableInput", tableInput, "the table; its name is stored in lower case"),
+			shapes.Optional("PartitionIndexes", partitionIndexes, "stored and returned by GetPartitionIndexes"), missing("OpenTableFormatInput", shape.Structure)),
 		Errors: []string{codeEntityNotFound, codeAlreadyExists, codeNumberLimitExceeded}, Resource: inputARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var in catalog.TableInput
@@ -64,9 +65,9 @@ func (s service) createTable() awsapi.Operation {
 func (s service) updateTable() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateTable", Doc: "Replaces the definition of a table.",
-		Input: input("UpdateTableRequest", database, required("TableInput", tableInput, "the complete new definition; its name selects the table"),
-			optional("SkipArchive", boolean, "do not keep the replaced version"),
-			optional("VersionId", version, "the expected current version; the update is rejected if it differs"),
+		Input: shapes.Structure("UpdateTableRequest", database, shapes.Required("TableInput", tableInput, "the complete new definition; its name selects the table"),
+			shapes.Optional("SkipArchive", boolean, "do not keep the replaced version"),
+			shapes.Optional("VersionId", version, "the expected current version; the update is rejected if it differs"),
 			missing("UpdateOpenTableFormatInput", shape.Structure),
 		),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification, codeNumberLimitExceeded}, Resource: inputARN,
@@ -85,7 +86,7 @@ func (s service) updateTable() awsapi.Operation {
 func (s service) getTable() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetTable", Doc: "Returns a table.",
-		Input:  input("GetTableRequest", database, required("Name", name, "the table")),
+		Input:  shapes.Structure("GetTableRequest", database, shapes.Required("Name", name, "the table")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			t, err := s.catalog.Table(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("Name"), "")
@@ -101,8 +102,8 @@ func (s service) getTables() awsapi.Operation {
 	const most = 100
 	return awsapi.Operation{
 		Name: "GetTables", Doc: "Lists the tables of a database, sorted by name.",
-		Input: input("GetTablesRequest", append([]shape.Member{
-			database, optional("Expression", filter, "a regular expression that matches the whole name, or text with `*` as a wildcard: `web_*`"),
+		Input: shapes.Structure("GetTablesRequest", append([]shape.Member{
+			database, shapes.Optional("Expression", filter, "a regular expression that matches the whole name, or text with `*` as a wildcard: `web_*`"),
 		}, paging(most)...)...),
 		Errors: []string{codeEntityNotFound}, Resource: databaseARN("DatabaseName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -134,7 +135,7 @@ func (s service) getTableVersions() awsapi.Operation {
 	}
 	return awsapi.Operation{
 		Name: "GetTableVersions", Doc: "Lists the retained versions of a table, newest first.",
-		Input:  input("GetTableVersionsRequest", append([]shape.Member{database, required("TableName", name, "the table")}, paging(most)...)...),
+		Input:  shapes.Structure("GetTableVersionsRequest", append([]shape.Member{database, shapes.Required("TableName", name, "the table")}, paging(most)...)...),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			all, err := s.catalog.Versions(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"))
@@ -157,7 +158,7 @@ func (s service) getTableVersions() awsapi.Operation {
 func (s service) deleteTable() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DeleteTable", Doc: "Deletes a table with its versions and partitions. Data files are not deleted.",
-		Input:  input("DeleteTableRequest", database, required("Name", name, "the table")),
+		Input:  shapes.Structure("DeleteTableRequest", database, shapes.Required("Name", name, "the table")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: tableARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			return nothing(s.catalog.DeleteTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("Name")))
@@ -168,7 +169,7 @@ func (s service) deleteTable() awsapi.Operation {
 func (s service) batchDeleteTable() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "BatchDeleteTable", Doc: "Deletes tables. Each succeeds or fails individually.",
-		Input:  input("BatchDeleteTableRequest", database, required("TablesToDelete", list("BatchDeleteTableNameList", name, 100), "the tables")),
+		Input:  shapes.Structure("BatchDeleteTableRequest", database, shapes.Required("TablesToDelete", shapes.List(name, 0, 100), "the tables")),
 		Errors: []string{codeEntityNotFound}, Resource: databaseARN("DatabaseName"),
 		Also: func(r *awsapi.Request) (rights []awsapi.Right) {
 			for _, t := range texts(r.Struct, "TablesToDelete") {
@@ -194,7 +195,7 @@ func (s service) batchDeleteTable() awsapi.Operation {
 func (s service) getTableVersion() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetTableVersion", Doc: "Returns a version of a table.",
-		Input:  input("GetTableVersionRequest", database, table, optional("VersionId", version, "the version; the latest by default")),
+		Input:  shapes.Structure("GetTableVersionRequest", database, table, shapes.Optional("VersionId", version, "the version; the latest by default")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			t, err := s.catalog.Table(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), r.Text("VersionId"))
@@ -209,8 +210,8 @@ func (s service) getTableVersion() awsapi.Operation {
 func (s service) searchTables() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "SearchTables", Doc: "Finds tables in all databases by their names, descriptions, locations, parameters and columns.",
-		Input: input("SearchTablesRequest", append([]shape.Member{
-			optional("SearchText", filter, "a part of one of those, in any letter case, or the whole in double quotes"),
+		Input: shapes.Structure("SearchTablesRequest", append([]shape.Member{
+			shapes.Optional("SearchText", filter, "a part of one of those, in any letter case, or the whole in double quotes"),
 			missing("Filters", shape.List), missing("SortCriteria", shape.List),
 		}, paging(1000)...)...),
 		Resource: func(r *awsapi.Request) (string, error) { return catalog.ARN(r.Caller.Realm, "", ""), nil },

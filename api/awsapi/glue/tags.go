@@ -8,10 +8,11 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 var (
-	resourceMember = required("ResourceArn", glueARN, "a crawler, a database, a registry or a schema; an empty account means the caller's")
+	resourceMember = shapes.Required("ResourceArn", glueARN, "a crawler, a database, a registry or a schema; an empty account means the caller's")
 
 	// Terraform builds a database's ARN itself, without an account if it has skip_requesting_account_id.
 	taggablePattern = regexp.MustCompile(`^arn:[a-z-]+:glue:([a-z0-9-]+):(\d{12})?:(?:database/(.+)|registry/([^/]+)|schema/([^/]+)/([^/]+)|crawler/(.+))$`)
@@ -48,7 +49,7 @@ func resourceARN(r *awsapi.Request) (string, error) {
 func (s service) getTags() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetTags", Doc: "Returns the tags of a crawler, a database, a registry or a schema.",
-		Input:  input("GetTagsRequest", resourceMember),
+		Input:  shapes.Structure("GetTagsRequest", resourceMember),
 		Errors: []string{codeEntityNotFound}, Resource: resourceARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			resource, err := resourceOf(r)
@@ -70,7 +71,7 @@ func (s service) getTags() awsapi.Operation {
 func (s service) tagResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "TagResource", Doc: "Adds tags to a resource, or replaces their values.",
-		Input:  input("TagResourceRequest", resourceMember, required("TagsToAdd", tagMap, "the tags")),
+		Input:  shapes.Structure("TagResourceRequest", resourceMember, shapes.Required("TagsToAdd", tagMap, "the tags")),
 		Errors: []string{codeEntityNotFound}, Resource: resourceARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var set map[string]string
@@ -86,7 +87,7 @@ func (s service) tagResource() awsapi.Operation {
 func (s service) untagResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UntagResource", Doc: "Removes tags from a resource.",
-		Input:  input("UntagResourceRequest", resourceMember, required("TagsToRemove", list("TagKeysList", tagMap.Key, 50), "the tag keys; unknown keys are ignored")),
+		Input:  shapes.Structure("UntagResourceRequest", resourceMember, shapes.Required("TagsToRemove", shapes.List(tagMap.Key, 0, 50), "the tag keys; unknown keys are ignored")),
 		Errors: []string{codeEntityNotFound}, Resource: resourceARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			var remove []string

@@ -65,7 +65,7 @@ func members(s shape.Struct) (any, error) {
 	all := map[string]any{}
 	for i, m := range s.Shape.Members {
 		v := s.At(i)
-		if !v.Set || m.Shape.Name == unavailable {
+		if !v.Set || m.Missing {
 			continue
 		}
 		value, err := plain(m.Shape, v)

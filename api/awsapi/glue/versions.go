@@ -8,12 +8,13 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) registerVersion() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "RegisterSchemaVersion", Doc: "Adds a version to a schema, or returns the existing version that has the same definition.",
-		Input:  input("RegisterSchemaVersionInput", required("SchemaId", schemaID, "the schema"), required("SchemaDefinition", definition, "the version")),
+		Input:  shapes.Structure("RegisterSchemaVersionInput", shapes.Required("SchemaId", schemaID, "the schema"), shapes.Required("SchemaDefinition", definition, "the version")),
 		Errors: []string{codeEntityNotFound, codeNumberLimitExceeded, codeConcurrentModification}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
@@ -68,9 +69,9 @@ func numberOf(r *awsapi.Request) (int, error) {
 func (s service) getVersion() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetSchemaVersion", Doc: "Returns a schema version with its definition.",
-		Input: input("GetSchemaVersionInput",
-			optional("SchemaId", schemaID, "the schema"), optional("SchemaVersionNumber", versionNumber, "the version, required with SchemaId"),
-			optional("SchemaVersionId", versionID, "the version ID that records carry, instead of SchemaId")),
+		Input: shapes.Structure("GetSchemaVersionInput",
+			shapes.Optional("SchemaId", schemaID, "the schema"), shapes.Optional("SchemaVersionNumber", versionNumber, "the version, required with SchemaId"),
+			shapes.Optional("SchemaVersionId", versionID, "the version ID that records carry, instead of SchemaId")),
 		Errors: []string{codeEntityNotFound},
 		Resource: func(r *awsapi.Request) (string, error) {
 			if !r.Has("SchemaId") {
@@ -97,7 +98,7 @@ func (s service) getVersion() awsapi.Operation {
 func (s service) getByDefinition() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetSchemaByDefinition", Doc: "Returns the schema version that has the given definition.",
-		Input:  input("GetSchemaByDefinitionInput", required("SchemaId", schemaID, "the schema"), required("SchemaDefinition", definition, "the definition; white space is ignored")),
+		Input:  shapes.Structure("GetSchemaByDefinitionInput", shapes.Required("SchemaId", schemaID, "the schema"), shapes.Required("SchemaDefinition", definition, "the definition; white space is ignored")),
 		Errors: []string{codeEntityNotFound}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
@@ -121,7 +122,7 @@ func (s service) listVersions() awsapi.Operation {
 	}
 	return awsapi.Operation{
 		Name: "ListSchemaVersions", Doc: "Lists the versions of a schema, oldest first.",
-		Input:  input("ListSchemaVersionsInput", append([]shape.Member{required("SchemaId", schemaID, "the schema")}, paging(most)...)...),
+		Input:  shapes.Structure("ListSchemaVersionsInput", append([]shape.Member{shapes.Required("SchemaId", schemaID, "the schema")}, paging(most)...)...),
 		Errors: []string{codeEntityNotFound}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))

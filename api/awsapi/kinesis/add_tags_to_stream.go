@@ -5,13 +5,14 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) addTagsToStream() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "AddTagsToStream",
 		Doc:      "Adds tags to a stream, or replaces their values. A stream can have 50 tags.",
-		Input:    addressed("AddTagsToStreamInput", required("Tags", tagMap, "keys and values")),
+		Input:    addressed("AddTagsToStreamInput", shapes.Required("Tags", tagMap, "keys and values")),
 		Errors:   tagErrors,
 		Resource: s.aboutStream,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

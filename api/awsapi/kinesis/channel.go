@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/pack"
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -129,9 +130,7 @@ func describeToS3(o shape.Out, d *definition.Definition) {
 	o.Struct("StorageConfiguration", func(o shape.Out) {
 		o.Text("BucketARN", awsarn.S3+to.Bucket)
 		o.Text("ExpectedBucketOwner", to.Owner)
-		if to.KeyTemplate != "" {
-			o.Text("OutputKeyTemplate", to.KeyTemplate)
-		}
+		shapes.WriteText(o, "OutputKeyTemplate", to.KeyTemplate)
 		class, compression := to.Class, string(to.Compression)
 		if class == "" {
 			class = defaultClass

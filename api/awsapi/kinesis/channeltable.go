@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -75,13 +76,9 @@ func describeToTable(o shape.Out, d *definition.Definition) {
 				return
 			}
 			o.Struct("PartitionSpec", func(o shape.Out) {
-				o.List("PartitionFields", func(o shape.Out) {
-					for _, column := range t.Hours {
-						o.Item(func(o shape.Out) {
-							o.Text("SourceName", column)
-							o.Text("Transform", "TIME_HOUR")
-						})
-					}
+				shapes.WriteList(o, "PartitionFields", t.Hours, func(o shape.Out, column string) {
+					o.Text("SourceName", column)
+					o.Text("Transform", "TIME_HOUR")
 				})
 			})
 		})

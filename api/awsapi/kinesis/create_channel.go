@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/pack"
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) createChannel() awsapi.Operation {
@@ -22,18 +23,18 @@ func (s service) createChannel() awsapi.Operation {
 			"Tables are created in the nodes' catalog (--iceberg-catalog). Without a catalog, S3TablesDestinationConfiguration is rejected with InvalidArgumentException.",
 			"The caller also needs kinesis:GetRecords on the stream and glue:GetSchemaVersion on the schema.",
 		},
-		Input: input("CreateChannelInput",
-			required("ChannelName", channelName, "unique in the account and region"),
-			required("ServiceExecutionRoleARN", roleARN, "stored and returned; the nodes use their own credentials"),
-			required("StreamConfigurationList", one("ChannelStreamConfigurationList", channelStream), "the stream"),
-			optional("S3DestinationConfiguration", toS3, "a bucket"),
-			optional("S3TablesDestinationConfiguration", toTables, "a table, instead of a bucket"),
-			optional("EncryptionConfiguration", input("ChannelEncryptionConfiguration",
-				required("EncryptionType", enum("ChannelEncryptionType", "KMS"), "only one value is supported"),
-				required("KeyId", anyText, "the key"),
+		Input: shapes.Structure("CreateChannelInput",
+			shapes.Required("ChannelName", channelName, "unique in the account and region"),
+			shapes.Required("ServiceExecutionRoleARN", roleARN, "stored and returned; the nodes use their own credentials"),
+			shapes.Required("StreamConfigurationList", shapes.List(channelStream, 1, 1), "the stream"),
+			shapes.Optional("S3DestinationConfiguration", toS3, "a bucket"),
+			shapes.Optional("S3TablesDestinationConfiguration", toTables, "a table, instead of a bucket"),
+			shapes.Optional("EncryptionConfiguration", shapes.Structure("ChannelEncryptionConfiguration",
+				shapes.Required("EncryptionType", shapes.Enum("KMS"), "only one value is supported"),
+				shapes.Required("KeyId", anyText, "the key"),
 			), "encryption of the delivered objects"),
-			optional("LoggingConfiguration", channelLogging, "delivery logging; stored and returned, but not used"),
-			optional("Tags", tagMap, "tags"),
+			shapes.Optional("LoggingConfiguration", channelLogging, "delivery logging; stored and returned, but not used"),
+			shapes.Optional("Tags", tagMap, "tags"),
 		),
 		Errors:   settingErrors,
 		Resource: s.aboutNewChannel,

@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // defaultShards is what a stream begins with whose owner does not count them.
@@ -20,9 +21,9 @@ const (
 )
 
 var (
-	streamMode = input("StreamModeDetails",
-		required("StreamMode", enum("StreamMode", provisioned, onDemand), "PROVISIONED: you set the shard count; ON_DEMAND: the service does"))
-	distribution = enum("RecordDistributionStrategy", autoKeys, userKeys)
+	streamMode = shapes.Structure("StreamModeDetails",
+		shapes.Required("StreamMode", shapes.Enum(provisioned, onDemand), "PROVISIONED: you set the shard count; ON_DEMAND: the service does"))
+	distribution = shapes.Enum(autoKeys, userKeys)
 )
 
 func (s service) createStream() awsapi.Operation {
@@ -33,14 +34,14 @@ func (s service) createStream() awsapi.Operation {
 			"Without ShardCount and StreamModeDetails the stream is ON_DEMAND.",
 			"An ON_DEMAND stream starts with 4 shards, regardless of ShardCount.",
 		},
-		Input: input("CreateStreamInput",
-			required("StreamName", streamName, "unique in the account and region"),
-			optional("ShardCount", shardCount, "number of shards, which divide the hash key range evenly; for PROVISIONED streams"),
-			optional("StreamModeDetails", streamMode, "the capacity mode"),
-			optional("Tags", tagMap, "up to 50 tags"),
-			optional("WarmThroughputMiBps", mibps, "write throughput to keep available; for ON_DEMAND streams"),
-			optional("MaxRecordSizeInKiB", maxRecordKiB, "maximum size of a record's data plus its partition key"),
-			optional("RecordDistributionStrategy", distribution, "how records are assigned to shards; AUTO requires an ON_DEMAND stream"),
+		Input: shapes.Structure("CreateStreamInput",
+			shapes.Required("StreamName", streamName, "unique in the account and region"),
+			shapes.Optional("ShardCount", shardCount, "number of shards, which divide the hash key range evenly; for PROVISIONED streams"),
+			shapes.Optional("StreamModeDetails", streamMode, "the capacity mode"),
+			shapes.Optional("Tags", tagMap, "up to 50 tags"),
+			shapes.Optional("WarmThroughputMiBps", mibps, "write throughput to keep available; for ON_DEMAND streams"),
+			shapes.Optional("MaxRecordSizeInKiB", maxRecordKiB, "maximum size of a record's data plus its partition key"),
+			shapes.Optional("RecordDistributionStrategy", distribution, "how records are assigned to shards; AUTO requires an ON_DEMAND stream"),
 		),
 		Errors:   []string{awsapi.CodeResourceInUse, awsapi.CodeLimitExceeded, awsapi.CodeInvalidArgument, awsapi.CodeValidation},
 		Resource: s.aboutNewStream,

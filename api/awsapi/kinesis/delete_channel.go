@@ -5,13 +5,14 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) deleteChannel() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DeleteChannel",
 		Doc:      "Deletes a channel. It is gone when the call returns, or DELETING if a lifecycle delay is set. Delivered data is kept.",
-		Input:    input("DeleteChannelInput", required("ChannelARN", channelARN, "the channel")),
+		Input:    shapes.Structure("DeleteChannelInput", shapes.Required("ChannelARN", channelARN, "the channel")),
 		Errors:   settingErrors[:4],
 		Resource: s.aboutChannel,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) deleteStream() awsapi.Operation {
@@ -12,7 +13,7 @@ func (s service) deleteStream() awsapi.Operation {
 		Name: "DeleteStream",
 		Doc:  "Deletes a stream and all its records. It is gone when the call returns, or DELETING for the lifecycle delay if one is set. A stream that has a channel or a queue cannot be deleted.",
 		Input: addressed("DeleteStreamInput",
-			optional("EnforceConsumerDeletion", boolean, "also delete the stream's registered consumers"),
+			shapes.Optional("EnforceConsumerDeletion", boolean, "also delete the stream's registered consumers"),
 		),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeLimitExceeded, awsapi.CodeResourceInUse, awsapi.CodeInvalidArgument},
 		Resource: s.aboutStream,

@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) describeAccountSettings() awsapi.Operation {
@@ -13,9 +14,9 @@ func (s service) describeAccountSettings() awsapi.Operation {
 		Name:     "DescribeAccountSettings",
 		Doc:      "Returns the status of the account's minimum throughput billing commitment.",
 		Notes:    []string{"Nothing is billed. As on AWS, the commitment enables warm throughput and 50 consumers per stream."},
-		Input:    input("DescribeAccountSettingsInput"),
+		Input:    shapes.Structure("DescribeAccountSettingsInput"),
 		Errors:   []string{awsapi.CodeLimitExceeded},
-		Resource: wholeAccount,
+		Resource: awsapi.WholeAccount,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			c, err := s.broker.Commitment(ctx, s.realmOf(r))
 			if err != nil {

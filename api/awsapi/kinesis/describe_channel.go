@@ -5,13 +5,14 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) describeChannel() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DescribeChannel",
 		Doc:      "Returns the configuration and status of a channel.",
-		Input:    input("DescribeChannelInput", required("ChannelARN", channelARN, "the channel")),
+		Input:    shapes.Structure("DescribeChannelInput", shapes.Required("ChannelARN", channelARN, "the channel")),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded},
 		Resource: s.aboutChannel,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) describeLimits() awsapi.Operation {
@@ -12,9 +13,9 @@ func (s service) describeLimits() awsapi.Operation {
 		Name:     "DescribeLimits",
 		Doc:      "Returns the current numbers of shards, ON_DEMAND streams and channels, and their limits.",
 		Notes:    []string{"The counts cover all accounts and regions of the cluster."},
-		Input:    input("DescribeLimitsInput"),
+		Input:    shapes.Structure("DescribeLimitsInput"),
 		Errors:   []string{awsapi.CodeLimitExceeded},
-		Resource: wholeAccount,
+		Resource: awsapi.WholeAccount,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			limits, err := s.broker.Limits(ctx, s.realmOf(r))
 			if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -18,8 +19,8 @@ func (s service) describeStream() awsapi.Operation {
 		Name: "DescribeStream",
 		Doc:  "Describes a stream and returns a page of its shards, sorted by ID. A CREATING stream has no shards.",
 		Input: addressed("DescribeStreamInput",
-			optional("Limit", pageLimit, "shards per page; 100 by default, and larger values are reduced to 100"),
-			optional("ExclusiveStartShardId", shardID, "start after this shard"),
+			shapes.Optional("Limit", pageLimit, "shards per page; 100 by default, and larger values are reduced to 100"),
+			shapes.Optional("ExclusiveStartShardId", shardID, "start after this shard"),
 		),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeLimitExceeded, awsapi.CodeInvalidArgument},
 		Resource: s.aboutStream,
@@ -44,11 +45,7 @@ func (s service) describeStream() awsapi.Operation {
 				o.Struct("StreamDescription", func(o shape.Out) {
 					s.described(o, &info)
 					o.Bool("HasMoreShards", more)
-					o.List("Shards", func(o shape.Out) {
-						for i := range shards {
-							o.Item(func(o shape.Out) { shardMembers(o, &shards[i]) })
-						}
-					})
+					shapes.WriteList(o, "Shards", shards, func(o shape.Out, sh broker.ShardInfo) { shardMembers(o, &sh) })
 				})
 			}, nil
 		},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // Types of encryption.
@@ -34,8 +35,8 @@ func (s service) changeEncryption(name string, change func(ctx context.Context, 
 		Name: name,
 		Doc:  doc,
 		Input: addressed(name+"Input",
-			required("EncryptionType", enum("EncryptionType", notEncrypted, encrypted), "KMS"),
-			required("KeyId", &shape.Shape{Kind: shape.String, Name: "KeyId", Bounds: shape.Between(1, 2048)},
+			shapes.Required("EncryptionType", shapes.Enum(notEncrypted, encrypted), "KMS"),
+			shapes.Required("KeyId", shapes.Text(1, 2048),
 				"a key ID, key ARN, alias ARN or alias/NAME"),
 		),
 		Errors:   errors,

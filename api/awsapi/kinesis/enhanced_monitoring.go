@@ -5,13 +5,11 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
-var metricNames = &shape.Shape{
-	Kind: shape.List, Name: "MetricsNameList", Bounds: shape.Between(1, 7),
-	Element: enum("MetricsName", "IncomingBytes", "IncomingRecords", "OutgoingBytes", "OutgoingRecords",
-		"WriteProvisionedThroughputExceeded", "ReadProvisionedThroughputExceeded", "IteratorAgeMilliseconds", "ALL"),
-}
+var metricNames = shapes.List(shapes.Enum("IncomingBytes", "IncomingRecords", "OutgoingBytes", "OutgoingRecords",
+	"WriteProvisionedThroughputExceeded", "ReadProvisionedThroughputExceeded", "IteratorAgeMilliseconds", "ALL"), 1, 7)
 
 func (s service) enableMonitoring() awsapi.Operation {
 	return s.monitoring("EnableEnhancedMonitoring", true, "Enables shard-level metrics for a stream.")
@@ -25,7 +23,7 @@ func (s service) monitoring(name string, enable bool, doc string) awsapi.Operati
 	return awsapi.Operation{
 		Name:     name,
 		Doc:      doc,
-		Input:    addressed(name+"Input", required("ShardLevelMetrics", metricNames, "the metrics; ALL selects every one")),
+		Input:    addressed(name+"Input", shapes.Required("ShardLevelMetrics", metricNames, "the metrics; ALL selects every one")),
 		Errors:   settingErrors[:4],
 		Resource: s.aboutStream,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -33,10 +31,7 @@ func (s service) monitoring(name string, enable bool, doc string) awsapi.Operati
 			if err != nil {
 				return nil, err
 			}
-			var metrics []string
-			for _, m := range r.Get("ShardLevelMetrics").Items {
-				metrics = append(metrics, string(m.Bytes))
-			}
+			metrics := shapes.Texts(r.Get("ShardLevelMetrics"))
 			before, after, err := s.broker.SetMonitoring(ctx, name, enable, metrics)
 			if err != nil {
 				return nil, err

@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -15,12 +16,12 @@ func (s service) getRecords() awsapi.Operation {
 		Name: "GetRecords",
 		Doc: "Returns records from a shard iterator, up to 10 MiB (1 MiB under heavy read load), and the next iterator. " +
 			"At the end of a closed shard it returns ChildShards instead of an iterator.",
-		Input: input("GetRecordsInput",
-			required("ShardIterator", &shape.Shape{Kind: shape.String, Name: "ShardIterator", Bounds: shape.Between(1, 512)}, "the position to read from"),
-			optional("Limit", pageLimit, "maximum number of records"),
-			optional("StreamARN", streamARN, "the stream that the iterator belongs to"),
-			optional("StreamId", streamID, "reserved, ignored"),
-			optional("DryRun", boolean, "only validate the request"),
+		Input: shapes.Structure("GetRecordsInput",
+			shapes.Required("ShardIterator", shapes.Text(1, 512), "the position to read from"),
+			shapes.Optional("Limit", pageLimit, "maximum number of records"),
+			shapes.Optional("StreamARN", streamARN, "the stream that the iterator belongs to"),
+			shapes.Optional("StreamId", streamID, "reserved, ignored"),
+			shapes.Optional("DryRun", boolean, "only validate the request"),
 		),
 		Errors:   append([]string{awsapi.CodeExpiredIterator}, readErrors...),
 		Resource: s.aboutIterator,
@@ -95,9 +96,7 @@ func blockBytes(blocks []broker.ReadBlock) int {
 }
 
 func readResult(o shape.Out, res *broker.ReadResult) {
-	if res.NextToken != "" {
-		o.Text("NextShardIterator", res.NextToken)
-	}
+	shapes.WriteText(o, "NextShardIterator", res.NextToken)
 	o.Int("MillisBehindLatest", res.MillisBehind)
 	if res.NextToken == "" && len(res.Children) > 0 {
 		childShards(o, res.Children)
@@ -107,18 +106,14 @@ func readResult(o shape.Out, res *broker.ReadResult) {
 
 // childShards writes the shards that go on where a closed one ends.
 func childShards(o shape.Out, children []broker.ChildShard) {
-	o.List("ChildShards", func(o shape.Out) {
-		for _, c := range children {
-			o.Item(func(o shape.Out) {
-				o.Text("ShardId", c.ID.Name())
-				o.List("ParentShards", func(o shape.Out) {
-					for _, p := range c.Parents {
-						o.Encoder.Text(stream.ShardName(p))
-					}
-				})
-				hashKeyRange(o, c.Range)
-			})
-		}
+	shapes.WriteList(o, "ChildShards", children, func(o shape.Out, c broker.ChildShard) {
+		o.Text("ShardId", c.ID.Name())
+		o.List("ParentShards", func(o shape.Out) {
+			for _, p := range c.Parents {
+				o.Encoder.Text(stream.ShardName(p))
+			}
+		})
+		hashKeyRange(o, c.Range)
 	})
 }
 
@@ -129,9 +124,7 @@ func recordList(o shape.Out, records iter.Seq2[broker.Stamp, stream.Record]) {
 			o.Text("SequenceNumber", stamp.Sequence.String())
 			o.Time("ApproximateArrivalTimestamp", stamp.ArrivedMs)
 			o.Blob("Data", rec.Data)
-			if rec.PartitionKey != "" {
-				o.Text("PartitionKey", rec.PartitionKey)
-			}
+			shapes.WriteText(o, "PartitionKey", rec.PartitionKey)
 			encryption(o, stamp.Encrypted)
 			o.EndStructure()
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // iteratorTypes are the ways to name a place in a shard, in the order in which the
@@ -15,7 +16,7 @@ var iteratorTypes = []broker.FromKind{
 }
 
 func iteratorType() *shape.Shape {
-	s := enum("ShardIteratorType")
+	s := shapes.Enum()
 	for _, k := range iteratorTypes {
 		s.Enum = append(s.Enum, k.String())
 	}
@@ -32,11 +33,11 @@ func (s service) getShardIterator() awsapi.Operation {
 		Name: "GetShardIterator",
 		Doc:  "Returns an iterator for a position in a shard, for use with GetRecords. It is valid for five minutes and can be reused.",
 		Input: addressed("GetShardIteratorInput",
-			required("ShardId", shardID, "the shard, open or closed"),
-			required("ShardIteratorType", iteratorType(), "how the position is specified"),
-			optional("StartingSequenceNumber", sequenceNumber, "for AT_SEQUENCE_NUMBER and AFTER_SEQUENCE_NUMBER"),
-			optional("Timestamp", timestamp, "for AT_TIMESTAMP"),
-			optional("DryRun", boolean, "only validate the request"),
+			shapes.Required("ShardId", shardID, "the shard, open or closed"),
+			shapes.Required("ShardIteratorType", iteratorType(), "how the position is specified"),
+			shapes.Optional("StartingSequenceNumber", sequenceNumber, "for AT_SEQUENCE_NUMBER and AFTER_SEQUENCE_NUMBER"),
+			shapes.Optional("Timestamp", timestamp, "for AT_TIMESTAMP"),
+			shapes.Optional("DryRun", boolean, "only validate the request"),
 		),
 		Errors:   readErrors,
 		Resource: s.aboutStream,

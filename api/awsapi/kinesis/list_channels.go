@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // channelsPage is the kind of ListChannels' page tokens. They hold the last full name.
@@ -14,16 +15,16 @@ func (s service) listChannels() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListChannels",
 		Doc:  "Lists the channels of the account and region, optionally only those of given streams.",
-		Input: input("ListChannelsInput",
-			optional("MaxResults", pageLimit, "channels per page; 100 by default, and larger values are reduced to 100"),
-			optional("NextToken", nextToken, "the token from the previous page"),
-			optional("StreamFilter", &shape.Shape{Kind: shape.List, Name: "StreamFilterList", Element: input("StreamFilter",
-				required("StreamARN", streamARN, "a stream"),
-				optional("StreamCreationTimestamp", timestamp, "distinguishes streams that have had the same name"),
+		Input: shapes.Structure("ListChannelsInput",
+			shapes.Optional("MaxResults", pageLimit, "channels per page; 100 by default, and larger values are reduced to 100"),
+			shapes.Optional("NextToken", nextToken, "the token from the previous page"),
+			shapes.Optional("StreamFilter", &shape.Shape{Kind: shape.List, Name: "StreamFilterList", Element: shapes.Structure("StreamFilter",
+				shapes.Required("StreamARN", streamARN, "a stream"),
+				shapes.Optional("StreamCreationTimestamp", timestamp, "distinguishes streams that have had the same name"),
 			)}, "list only the channels of these streams"),
 		),
 		Errors:   []string{awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded, awsapi.CodeExpiredNextToken},
-		Resource: wholeAccount,
+		Resource: awsapi.WholeAccount,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			after, err := s.channelsAfter(r)
 			if err != nil {
@@ -54,14 +55,8 @@ func (s service) listChannels() awsapi.Operation {
 				page = append(page, c)
 			}
 			return func(o shape.Out) {
-				o.List("ChannelSummaries", func(o shape.Out) {
-					for i := range page {
-						o.Item(func(o shape.Out) { s.channelSummary(o, r, &page[i]) })
-					}
-				})
-				if token != "" {
-					o.Text("NextToken", token)
-				}
+				shapes.WriteList(o, "ChannelSummaries", page, func(o shape.Out, c describedChannel) { s.channelSummary(o, r, &c) })
+				shapes.WriteText(o, "NextToken", token)
 			}, nil
 		},
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 const (
@@ -32,15 +33,15 @@ func (s service) listShards() awsapi.Operation {
 		Name: "ListShards",
 		Doc:  "Lists the open and closed shards of a stream that have not expired, sorted by ID.",
 		Input: addressed("ListShardsInput",
-			optional("NextToken", nextToken, "the token from the previous page; replaces the members that select the stream and its shards"),
-			optional("ExclusiveStartShardId", shardID, "start after this shard"),
-			optional("MaxResults", pageLimit, "shards per page; 1000 by default, and larger values are reduced to 1000"),
-			optional("StreamCreationTimestamp", timestamp, "distinguishes streams that have had the same name"),
-			optional("ShardFilter", input("ShardFilter",
-				required("Type", enum("ShardFilterType", "AFTER_SHARD_ID", "AT_TRIM_HORIZON", "FROM_TRIM_HORIZON",
+			shapes.Optional("NextToken", nextToken, "the token from the previous page; replaces the members that select the stream and its shards"),
+			shapes.Optional("ExclusiveStartShardId", shardID, "start after this shard"),
+			shapes.Optional("MaxResults", pageLimit, "shards per page; 1000 by default, and larger values are reduced to 1000"),
+			shapes.Optional("StreamCreationTimestamp", timestamp, "distinguishes streams that have had the same name"),
+			shapes.Optional("ShardFilter", shapes.Structure("ShardFilter",
+				shapes.Required("Type", shapes.Enum("AFTER_SHARD_ID", "AT_TRIM_HORIZON", "FROM_TRIM_HORIZON",
 					"AT_LATEST", "AT_TIMESTAMP", "FROM_TIMESTAMP"), "the filter type"),
-				optional("ShardId", shardID, "for AFTER_SHARD_ID"),
-				optional("Timestamp", timestamp, "for AT_TIMESTAMP and FROM_TIMESTAMP"),
+				shapes.Optional("ShardId", shardID, "for AFTER_SHARD_ID"),
+				shapes.Optional("Timestamp", timestamp, "for AT_TIMESTAMP and FROM_TIMESTAMP"),
 			), "restricts which shards are listed"),
 		),
 		Errors: []string{
@@ -63,14 +64,8 @@ func (s service) listShards() awsapi.Operation {
 				token = s.broker.SealPage(shardsPage, page.encode())
 			}
 			return func(o shape.Out) {
-				o.List("Shards", func(o shape.Out) {
-					for i := range shards {
-						o.Item(func(o shape.Out) { shardMembers(o, &shards[i]) })
-					}
-				})
-				if token != "" {
-					o.Text("NextToken", token)
-				}
+				shapes.WriteList(o, "Shards", shards, func(o shape.Out, sh broker.ShardInfo) { shardMembers(o, &sh) })
+				shapes.WriteText(o, "NextToken", token)
 			}, nil
 		},
 	}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // consumersPage is the kind of ListStreamConsumers' page tokens. They hold the full name of the
@@ -16,12 +18,12 @@ func (s service) listConsumers() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListStreamConsumers",
 		Doc:  "Lists the consumers of a stream, sorted by name.",
-		Input: input("ListStreamConsumersInput",
-			required("StreamARN", streamARN, "the stream"),
-			optional("NextToken", nextToken, "the token from the previous page"),
-			optional("MaxResults", pageLimit, "consumers per page; 100 by default, and larger values are reduced to 100"),
-			optional("StreamCreationTimestamp", timestamp, "distinguishes streams that have had the same name"),
-			optional("StreamId", streamID, "reserved, ignored"),
+		Input: shapes.Structure("ListStreamConsumersInput",
+			shapes.Required("StreamARN", streamARN, "the stream"),
+			shapes.Optional("NextToken", nextToken, "the token from the previous page"),
+			shapes.Optional("MaxResults", pageLimit, "consumers per page; 100 by default, and larger values are reduced to 100"),
+			shapes.Optional("StreamCreationTimestamp", timestamp, "distinguishes streams that have had the same name"),
+			shapes.Optional("StreamId", streamID, "reserved, ignored"),
 		),
 		Errors: []string{
 			awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded,
@@ -42,14 +44,8 @@ func (s service) listConsumers() awsapi.Operation {
 				token = s.broker.SealPage(consumersPage, []byte(name+" "+list[len(list)-1].Name))
 			}
 			return func(o shape.Out) {
-				o.List("Consumers", func(o shape.Out) {
-					for i := range list {
-						o.Item(func(o shape.Out) { consumerMembers(o, &list[i]) })
-					}
-				})
-				if token != "" {
-					o.Text("NextToken", token)
-				}
+				shapes.WriteList(o, "Consumers", list, func(o shape.Out, c broker.ConsumerInfo) { consumerMembers(o, &c) })
+				shapes.WriteText(o, "NextToken", token)
 			}, nil
 		},
 	}

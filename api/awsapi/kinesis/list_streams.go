@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -16,13 +17,13 @@ func (s service) listStreams() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListStreams",
 		Doc:  "Lists the streams of the account and region, sorted by name.",
-		Input: input("ListStreamsInput",
-			optional("Limit", pageLimit, "streams per page; 100 by default, and larger values are reduced to 100"),
-			optional("ExclusiveStartStreamName", streamName, "start after this name"),
-			optional("NextToken", nextToken, "the token from the previous page; takes precedence over ExclusiveStartStreamName"),
+		Input: shapes.Structure("ListStreamsInput",
+			shapes.Optional("Limit", pageLimit, "streams per page; 100 by default, and larger values are reduced to 100"),
+			shapes.Optional("ExclusiveStartStreamName", streamName, "start after this name"),
+			shapes.Optional("NextToken", nextToken, "the token from the previous page; takes precedence over ExclusiveStartStreamName"),
 		),
 		Errors:   []string{awsapi.CodeLimitExceeded, awsapi.CodeExpiredNextToken, awsapi.CodeInvalidArgument},
-		Resource: wholeAccount,
+		Resource: awsapi.WholeAccount,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			realm := s.realmOf(r)
 			after, err := s.streamsAfter(realm, r)
@@ -39,19 +40,13 @@ func (s service) listStreams() awsapi.Operation {
 			}
 			return func(o shape.Out) {
 				o.Bool("HasMoreStreams", more)
-				if token != "" {
-					o.Text("NextToken", token)
-				}
+				shapes.WriteText(o, "NextToken", token)
 				o.List("StreamNames", func(o shape.Out) {
 					for i := range infos {
 						o.Encoder.Text(s.plain(infos[i].Name))
 					}
 				})
-				o.List("StreamSummaries", func(o shape.Out) {
-					for i := range infos {
-						o.Item(func(o shape.Out) { s.listed(o, &infos[i]) })
-					}
-				})
+				shapes.WriteList(o, "StreamSummaries", infos, func(o shape.Out, info broker.StreamInfo) { s.listed(o, &info) })
 			}, nil
 		},
 	}

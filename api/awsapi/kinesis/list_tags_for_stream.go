@@ -2,11 +2,11 @@ package kinesis
 
 import (
 	"context"
-	"slices"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // maxTags is how many tags a stream or consumer can have.
@@ -17,8 +17,8 @@ func (s service) listTagsForStream() awsapi.Operation {
 		Name: "ListTagsForStream",
 		Doc:  "Lists the tags of a stream, sorted by key.",
 		Input: addressed("ListTagsForStreamInput",
-			optional("ExclusiveStartTagKey", tagKey, "start after this key"),
-			optional("Limit", &shape.Shape{Kind: shape.Integer, Name: "Limit", Bounds: shape.Between(1, maxTags)}, "tags per page"),
+			shapes.Optional("ExclusiveStartTagKey", tagKey, "start after this key"),
+			shapes.Optional("Limit", shapes.Integer(1, maxTags), "tags per page"),
 		),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded},
 		Resource: s.aboutStream,
@@ -31,13 +31,11 @@ func (s service) listTagsForStream() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			if after := r.Text("ExclusiveStartTagKey"); after != "" {
-				tags = slices.DeleteFunc(slices.Clone(tags), func(t broker.Tag) bool { return t.Key <= after })
-			}
-			page := tags[:min(len(tags), int(r.Int("Limit", maxTags)))]
+			after := r.Text("ExclusiveStartTagKey")
+			page, more := shapes.Page(tags, r.Int("Limit", maxTags), func(t broker.Tag) bool { return t.Key > after })
 			return func(o shape.Out) {
 				tagList(o, page)
-				o.Bool("HasMoreTags", len(page) < len(tags))
+				o.Bool("HasMoreTags", more)
 			}, nil
 		},
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) mergeShards() awsapi.Operation {
@@ -12,8 +13,8 @@ func (s service) mergeShards() awsapi.Operation {
 		Name: "MergeShards",
 		Doc:  "Merges two adjacent open shards. The stream is UPDATING until the new shard has replaced them.",
 		Input: addressed("MergeShardsInput",
-			required("ShardToMerge", shardID, "the shard with the lower hash keys"),
-			required("AdjacentShardToMerge", shardID, "the shard whose hash key range starts where that of ShardToMerge ends"),
+			shapes.Required("ShardToMerge", shardID, "the shard with the lower hash keys"),
+			shapes.Required("AdjacentShardToMerge", shardID, "the shard whose hash key range starts where that of ShardToMerge ends"),
 		),
 		Errors:   reshardErrors,
 		Resource: s.aboutStream,

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -17,11 +18,11 @@ func (s service) putRecord() awsapi.Operation {
 		Doc:   "Writes one record. The record is on disk when the call returns.",
 		Notes: []string{"SequenceNumberForOrdering is validated. A record is always ordered after those whose sequence numbers a client has already received."},
 		Input: addressed("PutRecordInput",
-			required("Data", data, "the data; together with the partition key, at most the stream's maximum record size"),
-			optional("PartitionKey", partitionKey, "records with the same key go to the same shard, in order; required unless the stream uses AUTO distribution"),
-			optional("ExplicitHashKey", hashKey, "overrides the hash of the partition key"),
-			optional("SequenceNumberForOrdering", sequenceNumber, "the sequence number of a record that this one must follow"),
-			optional("DryRun", boolean, "only validate the request; nothing is written"),
+			shapes.Required("Data", data, "the data; together with the partition key, at most the stream's maximum record size"),
+			shapes.Optional("PartitionKey", partitionKey, "records with the same key go to the same shard, in order; required unless the stream uses AUTO distribution"),
+			shapes.Optional("ExplicitHashKey", hashKey, "overrides the hash of the partition key"),
+			shapes.Optional("SequenceNumberForOrdering", sequenceNumber, "the sequence number of a record that this one must follow"),
+			shapes.Optional("DryRun", boolean, "only validate the request; nothing is written"),
 		),
 		Errors:   putErrors,
 		Resource: s.aboutStream,

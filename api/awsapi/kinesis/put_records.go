@@ -7,13 +7,14 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
-var putEntry = input("PutRecordsRequestEntry",
-	required("Data", data, "the data; together with the partition key, at most the stream's maximum record size"),
-	optional("PartitionKey", partitionKey, "records with the same key go to the same shard; required unless the stream uses AUTO distribution"),
-	optional("ExplicitHashKey", hashKey, "overrides the hash of the partition key"),
+var putEntry = shapes.Structure("PutRecordsRequestEntry",
+	shapes.Required("Data", data, "the data; together with the partition key, at most the stream's maximum record size"),
+	shapes.Optional("PartitionKey", partitionKey, "records with the same key go to the same shard; required unless the stream uses AUTO distribution"),
+	shapes.Optional("ExplicitHashKey", hashKey, "overrides the hash of the partition key"),
 )
 
 func (s service) putRecords() awsapi.Operation {
@@ -24,8 +25,8 @@ func (s service) putRecords() awsapi.Operation {
 			"Records for the same shard keep their order: once one is rejected, the later records of the request for that shard are rejected too.",
 		},
 		Input: addressed("PutRecordsInput",
-			required("Records", &shape.Shape{Kind: shape.List, Name: "Records", Bounds: shape.Between(1, stream.MaxPutRecords), Element: putEntry}, "the records"),
-			optional("DryRun", boolean, "only validate the request; nothing is written"),
+			shapes.Required("Records", shapes.List(putEntry, 1, stream.MaxPutRecords), "the records"),
+			shapes.Optional("DryRun", boolean, "only validate the request; nothing is written"),
 		),
 		Errors:   putErrors,
 		Resource: s.aboutStream,

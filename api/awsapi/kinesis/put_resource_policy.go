@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/auth/policy"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // policyErrors are the errors of all operations on resource policies.
@@ -19,7 +20,7 @@ func (s service) putResourcePolicy() awsapi.Operation {
 		Name:     "PutResourcePolicy",
 		Doc:      "Attaches a resource policy to a stream, consumer or queue, replacing any existing one.",
 		Notes:    []string{"A policy can be up to 20 KiB. Elements that Runnel would not evaluate are rejected."},
-		Input:    ofResource("PutResourcePolicyInput", required("Policy", &shape.Shape{Kind: shape.String, Name: "Policy"}, "a JSON document")),
+		Input:    ofResource("PutResourcePolicyInput", shapes.Required("Policy", &shape.Shape{Kind: shape.String, Name: "Policy"}, "a JSON document")),
 		Errors:   policyErrors,
 		Resource: s.aboutResource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) registerConsumer() awsapi.Operation {
@@ -12,11 +13,11 @@ func (s service) registerConsumer() awsapi.Operation {
 		Name: "RegisterStreamConsumer",
 		Doc: "Registers an enhanced fan-out consumer, which gets its own 2 MiB/s per shard through SubscribeToShard. " +
 			"The response says CREATING; the consumer is ACTIVE immediately, or after the lifecycle delay if one is set. A stream can have 20 consumers, or 50 while the account has a minimum throughput commitment.",
-		Input: input("RegisterStreamConsumerInput",
-			required("StreamARN", streamARN, "the stream"),
-			required("ConsumerName", consumerName, "unique in the stream"),
-			optional("StreamId", streamID, "reserved, ignored"),
-			optional("Tags", tagMap, "tags of the consumer"),
+		Input: shapes.Structure("RegisterStreamConsumerInput",
+			shapes.Required("StreamARN", streamARN, "the stream"),
+			shapes.Required("ConsumerName", consumerName, "unique in the stream"),
+			shapes.Optional("StreamId", streamID, "reserved, ignored"),
+			shapes.Optional("Tags", tagMap, "tags of the consumer"),
 		),
 		Errors:   []string{awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded, awsapi.CodeResourceInUse, awsapi.CodeResourceNotFound},
 		Resource: s.aboutStreamARN,

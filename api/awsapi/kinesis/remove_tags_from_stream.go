@@ -5,13 +5,14 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) removeTagsFromStream() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "RemoveTagsFromStream",
 		Doc:      "Removes tags from a stream. Unknown keys are ignored.",
-		Input:    addressed("RemoveTagsFromStreamInput", required("TagKeys", tagKeys, "the tag keys")),
+		Input:    addressed("RemoveTagsFromStreamInput", shapes.Required("TagKeys", tagKeys, "the tag keys")),
 		Errors:   tagErrors,
 		Resource: s.aboutStream,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

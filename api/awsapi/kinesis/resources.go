@@ -11,9 +11,6 @@ import (
 // What a request is about, as policies name it: one function for each way to say it. They
 // find what the operation itself finds, in the same words, and refuse what it would refuse.
 
-// wholeAccount is for operations that are about no resource of it.
-func wholeAccount(*awsapi.Request) (string, error) { return "*", nil }
-
 // aboutStream is for StreamName and StreamARN.
 func (s service) aboutStream(r *awsapi.Request) (string, error) {
 	name, err := s.stream(r)

@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) increaseRetention() awsapi.Operation {
@@ -22,7 +23,7 @@ func (s service) retention(name string, direction broker.RetentionChange, doc st
 	return awsapi.Operation{
 		Name:  name,
 		Doc:   doc,
-		Input: addressed(name+"Input", required("RetentionPeriodHours", hours, "24 to 8760")),
+		Input: addressed(name+"Input", shapes.Required("RetentionPeriodHours", hours, "24 to 8760")),
 		Errors: []string{
 			awsapi.CodeResourceInUse, awsapi.CodeResourceNotFound, awsapi.CodeLimitExceeded, awsapi.CodeInvalidArgument,
 		},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -14,8 +15,8 @@ func (s service) splitShard() awsapi.Operation {
 		Name: "SplitShard",
 		Doc:  "Splits an open shard in two at a hash key. The stream is UPDATING until the new shards have replaced it.",
 		Input: addressed("SplitShardInput",
-			required("ShardToSplit", shardID, "the shard"),
-			required("NewStartingHashKey", hashKey, "the first hash key of the second new shard"),
+			shapes.Required("ShardToSplit", shardID, "the shard"),
+			shapes.Required("NewStartingHashKey", hashKey, "the first hash key of the second new shard"),
 		),
 		Errors:   reshardErrors,
 		Resource: s.aboutStream,

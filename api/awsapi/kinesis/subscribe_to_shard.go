@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -16,16 +17,16 @@ func (s service) subscribeToShard() awsapi.Operation {
 		Name: "SubscribeToShard",
 		Doc: "Pushes a shard's records to an enhanced fan-out consumer as they arrive, for five minutes. " +
 			"Each event has the sequence number from which a new subscription can continue; the last event of a closed shard has its child shards instead.",
-		Input: input("SubscribeToShardInput",
-			required("ConsumerARN", consumerARN, "the registered consumer"),
-			required("ShardId", shardID, "the shard, open or closed"),
-			required("StartingPosition", input("StartingPosition",
-				required("Type", iteratorType(), "how the position is specified"),
-				optional("SequenceNumber", sequenceNumber, "for AT_SEQUENCE_NUMBER and AFTER_SEQUENCE_NUMBER"),
-				optional("Timestamp", timestamp, "for AT_TIMESTAMP"),
+		Input: shapes.Structure("SubscribeToShardInput",
+			shapes.Required("ConsumerARN", consumerARN, "the registered consumer"),
+			shapes.Required("ShardId", shardID, "the shard, open or closed"),
+			shapes.Required("StartingPosition", shapes.Structure("StartingPosition",
+				shapes.Required("Type", iteratorType(), "how the position is specified"),
+				shapes.Optional("SequenceNumber", sequenceNumber, "for AT_SEQUENCE_NUMBER and AFTER_SEQUENCE_NUMBER"),
+				shapes.Optional("Timestamp", timestamp, "for AT_TIMESTAMP"),
 			), "the position to start from"),
-			optional("StreamId", streamID, "reserved, ignored"),
-			optional("DryRun", boolean, "only validate the request"),
+			shapes.Optional("StreamId", streamID, "reserved, ignored"),
+			shapes.Optional("DryRun", boolean, "only validate the request"),
 		),
 		Errors: []string{
 			awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument, awsapi.CodeResourceInUse, awsapi.CodeLimitExceeded, awsapi.CodeDryRun,

@@ -5,13 +5,14 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) tagResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "TagResource",
 		Doc:      "Adds tags to a stream, consumer or queue, or replaces their values. A resource can have 50 tags.",
-		Input:    ofResource("TagResourceInput", required("Tags", tagMap, "keys and values")),
+		Input:    ofResource("TagResourceInput", shapes.Required("Tags", tagMap, "keys and values")),
 		Errors:   tagErrors,
 		Resource: s.aboutResource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

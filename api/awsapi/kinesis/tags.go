@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/internal/domain/tagtext"
 )
 
@@ -17,12 +18,12 @@ var tagErrors = []string{
 }
 
 var (
-	tagKey = &shape.Shape{Kind: shape.String, Name: "TagKey", Bounds: shape.Between(1, 128)}
+	tagKey = shapes.Text(1, 128)
 	tagMap = &shape.Shape{
 		Kind: shape.Map, Name: "TagMap", Bounds: shape.Between(1, 200), Key: tagKey,
-		Element: &shape.Shape{Kind: shape.String, Name: "TagValue", Bounds: shape.Between(0, 256)},
+		Element: shapes.Text(0, 256),
 	}
-	tagKeys = &shape.Shape{Kind: shape.List, Name: "TagKeyList", Bounds: shape.Between(1, 50), Element: tagKey}
+	tagKeys = shapes.List(tagKey, 1, 50)
 )
 
 // tagsOf reads the Tags of a request, by key. to is what will bear them, for errors.
@@ -42,11 +43,7 @@ func tagsOf(r *awsapi.Request, to string) ([]broker.Tag, error) {
 
 // tagKeysOf reads the TagKeys of a request.
 func tagKeysOf(r *awsapi.Request, from string) ([]string, error) {
-	items := r.Get("TagKeys").Items
-	keys := make([]string, len(items))
-	for i := range items {
-		keys[i] = string(items[i].Bytes)
-	}
+	keys := shapes.Texts(r.Get("TagKeys"))
 	return keys, tagtext.CheckRemoved(keys, from)
 }
 
@@ -65,12 +62,8 @@ func (s service) bearerOf(of broker.Resource) string {
 
 // tagList writes tags as the service lists them.
 func tagList(o shape.Out, tags []broker.Tag) {
-	o.List("Tags", func(o shape.Out) {
-		for _, t := range tags {
-			o.Item(func(o shape.Out) {
-				o.Text("Key", t.Key)
-				o.Text("Value", t.Value)
-			})
-		}
+	shapes.WriteList(o, "Tags", tags, func(o shape.Out, t broker.Tag) {
+		o.Text("Key", t.Key)
+		o.Text("Value", t.Value)
 	})
 }

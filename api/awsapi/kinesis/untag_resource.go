@@ -5,13 +5,14 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) untagResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "UntagResource",
 		Doc:      "Removes tags from a stream, consumer or queue. Unknown keys are ignored.",
-		Input:    ofResource("UntagResourceInput", required("TagKeys", tagKeys, "the tag keys")),
+		Input:    ofResource("UntagResourceInput", shapes.Required("TagKeys", tagKeys, "the tag keys")),
 		Errors:   tagErrors,
 		Resource: s.aboutResource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

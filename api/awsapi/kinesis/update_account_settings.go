@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -12,14 +13,14 @@ func (s service) updateAccountSettings() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateAccountSettings",
 		Doc:  "Enables or disables the account's minimum throughput billing commitment. It ends no earlier than one day after it began.",
-		Input: input("UpdateAccountSettingsInput",
-			required("MinimumThroughputBillingCommitment", input("MinimumThroughputBillingCommitmentInput",
-				required("Status", enum("MinimumThroughputBillingCommitmentInputStatus", "ENABLED", "DISABLED"), "whether the commitment is enabled")),
+		Input: shapes.Structure("UpdateAccountSettingsInput",
+			shapes.Required("MinimumThroughputBillingCommitment", shapes.Structure("MinimumThroughputBillingCommitmentInput",
+				shapes.Required("Status", shapes.Enum("ENABLED", "DISABLED"), "whether the commitment is enabled")),
 				"the commitment"),
 		),
 		Notes:    []string{"The commitment applies to the whole cluster. Only callers in the cluster's own account (`--account`) may change it; others get AccessDeniedException."},
 		Errors:   []string{awsapi.CodeInvalidArgument, awsapi.CodeValidation, awsapi.CodeLimitExceeded},
-		Resource: wholeAccount,
+		Resource: awsapi.WholeAccount,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			if r.Caller.Account != s.home.Account {
 				return nil, stream.Errorf(stream.CodeAccessDenied, "The commitment applies to the whole cluster, so only account %s may change it.", s.home.Account)

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/api/internal/rights"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -15,13 +16,13 @@ func (s service) updateChannel() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateChannel",
 		Doc:  "Changes the data freshness or logging configuration of a channel.",
-		Input: input("UpdateChannelInput",
-			required("ChannelARN", channelARN, "the channel"),
-			optional("S3DestinationConfiguration", input("S3DestinationUpdateInput",
-				required("DataFreshnessInSeconds", freshness, "how long records may be buffered before delivery")), "for a channel that delivers to a bucket"),
-			optional("S3TablesDestinationConfiguration", input("S3TablesDestinationUpdateInput",
-				required("DataFreshnessInSeconds", freshness, "how long records may be buffered before delivery")), "for a channel that delivers to a table"),
-			optional("LoggingConfiguration", channelLogging, "delivery logging; stored and returned, but not used"),
+		Input: shapes.Structure("UpdateChannelInput",
+			shapes.Required("ChannelARN", channelARN, "the channel"),
+			shapes.Optional("S3DestinationConfiguration", shapes.Structure("S3DestinationUpdateInput",
+				shapes.Required("DataFreshnessInSeconds", freshness, "how long records may be buffered before delivery")), "for a channel that delivers to a bucket"),
+			shapes.Optional("S3TablesDestinationConfiguration", shapes.Structure("S3TablesDestinationUpdateInput",
+				shapes.Required("DataFreshnessInSeconds", freshness, "how long records may be buffered before delivery")), "for a channel that delivers to a table"),
+			shapes.Optional("LoggingConfiguration", channelLogging, "delivery logging; stored and returned, but not used"),
 		),
 		Errors:   settingErrors,
 		Resource: s.aboutChannel,

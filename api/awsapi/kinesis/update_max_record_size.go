@@ -5,16 +5,17 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) updateMaxRecordSize() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateMaxRecordSize",
 		Doc:  "Changes the maximum record size of a stream. The stream is UPDATING during the change.",
-		Input: input("UpdateMaxRecordSizeInput",
-			optional("StreamARN", streamARN, "the stream; required"),
-			optional("StreamId", streamID, "reserved, ignored"),
-			required("MaxRecordSizeInKiB", maxRecordKiB, "maximum size of a record's data plus its partition key"),
+		Input: shapes.Structure("UpdateMaxRecordSizeInput",
+			shapes.Optional("StreamARN", streamARN, "the stream; required"),
+			shapes.Optional("StreamId", streamID, "reserved, ignored"),
+			shapes.Required("MaxRecordSizeInKiB", maxRecordKiB, "maximum size of a record's data plus its partition key"),
 		),
 		Errors:   settingErrors,
 		Resource: s.aboutStreamARN,

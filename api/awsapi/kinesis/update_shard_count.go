@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // reshardErrors are the errors of all operations that change the shards.
@@ -17,8 +18,8 @@ func (s service) updateShardCount() awsapi.Operation {
 		Name: "UpdateShardCount",
 		Doc:  "Splits and merges shards until the stream has the target number of equal-sized shards. The stream is UPDATING during the change.",
 		Input: addressed("UpdateShardCountInput",
-			required("TargetShardCount", shardCount, "between half and double the number of open shards"),
-			required("ScalingType", enum("ScalingType", "UNIFORM_SCALING"), "only one value is supported"),
+			shapes.Required("TargetShardCount", shardCount, "between half and double the number of open shards"),
+			shapes.Required("ScalingType", shapes.Enum("UNIFORM_SCALING"), "only one value is supported"),
 		),
 		Errors:   reshardErrors,
 		Resource: s.aboutStream,

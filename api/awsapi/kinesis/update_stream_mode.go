@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // settingErrors are the errors of operations that change a stream.
@@ -16,11 +17,11 @@ func (s service) updateStreamMode() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateStreamMode",
 		Doc:  "Switches a stream between PROVISIONED and ON_DEMAND, at most twice a day. The stream keeps its shards and is UPDATING during the change. A stream that has queues must stay ON_DEMAND.",
-		Input: input("UpdateStreamModeInput",
-			required("StreamARN", streamARN, "the stream"),
-			optional("StreamId", streamID, "reserved, ignored"),
-			required("StreamModeDetails", streamMode, "the capacity mode"),
-			optional("WarmThroughputMiBps", mibps, "write throughput to keep available, when switching to ON_DEMAND"),
+		Input: shapes.Structure("UpdateStreamModeInput",
+			shapes.Required("StreamARN", streamARN, "the stream"),
+			shapes.Optional("StreamId", streamID, "reserved, ignored"),
+			shapes.Required("StreamModeDetails", streamMode, "the capacity mode"),
+			shapes.Optional("WarmThroughputMiBps", mibps, "write throughput to keep available, when switching to ON_DEMAND"),
 		),
 		Errors:   settingErrors,
 		Resource: s.aboutStreamARN,

@@ -5,16 +5,17 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) updateDistribution() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateStreamRecordDistributionStrategy",
 		Doc:  "Changes how an ON_DEMAND stream assigns new records to shards: by partition key (USER_PARTITION_KEY), or evenly and without ordering (AUTO).",
-		Input: input("UpdateStreamRecordDistributionStrategyInput",
-			required("StreamARN", streamARN, "the stream"),
-			required("RecordDistributionStrategy", distribution, "how records are assigned to shards"),
-			optional("StreamId", streamID, "reserved, ignored"),
+		Input: shapes.Structure("UpdateStreamRecordDistributionStrategyInput",
+			shapes.Required("StreamARN", streamARN, "the stream"),
+			shapes.Required("RecordDistributionStrategy", distribution, "how records are assigned to shards"),
+			shapes.Optional("StreamId", streamID, "reserved, ignored"),
 		),
 		Errors:   settingErrors,
 		Resource: s.aboutStreamARN,

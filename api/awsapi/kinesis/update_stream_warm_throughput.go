@@ -6,13 +6,14 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) updateWarmThroughput() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "UpdateStreamWarmThroughput",
 		Doc:      "Changes the warm throughput of an ON_DEMAND stream. The account must have a minimum throughput commitment. The stream is UPDATING during the change.",
-		Input:    addressed("UpdateStreamWarmThroughputInput", required("WarmThroughputMiBps", mibps, "write throughput to keep available")),
+		Input:    addressed("UpdateStreamWarmThroughputInput", shapes.Required("WarmThroughputMiBps", mibps, "write throughput to keep available")),
 		Errors:   settingErrors,
 		Resource: s.aboutStream,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {

@@ -23,6 +23,9 @@ func documentMembers(b *strings.Builder, prefix string, s *shape.Shape, outer []
 	outer = append(outer, s)
 	for _, m := range s.Members {
 		name := prefix + m.Name
+		if m.Missing && m.Doc == "" {
+			m.Doc = "not supported"
+		}
 		label := "`" + name + "`"
 		if m.Required {
 			label += " (required)"

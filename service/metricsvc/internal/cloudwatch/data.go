@@ -10,37 +10,38 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 )
 
 const maxDataPoints = 100_800
 
 func (a *api) getMetricData() awsapi.Operation {
-	id := text(1, 255)
+	id := shapes.Text(1, 255)
 	id.Pattern = shape.Regexp("[a-z][a-zA-Z0-9_]*", "m1", "M1")
-	query := structure("MetricDataQuery",
-		required("Id", id, "unique within the request"),
-		optional("MetricStat", structure("MetricStat",
-			required("Metric", structure("Metric", namespaceMember, nameMember, dimensionsMember), "the metric"),
+	query := shapes.Structure("MetricDataQuery",
+		shapes.Required("Id", id, "unique within the request"),
+		shapes.Optional("MetricStat", shapes.Structure("MetricStat",
+			shapes.Required("Metric", shapes.Structure("Metric", namespaceMember, nameMember, dimensionsMember), "the metric"),
 			periodMember,
-			required("Stat", shortName, strings.Join(statisticNames, ", ")),
+			shapes.Required("Stat", shortName, strings.Join(statisticNames, ", ")),
 			unitMember,
 		), "what to return; required"),
-		optional("Expression", text(1, 2048), "not served"),
-		optional("Label", text(0, 2048), "returned as it is; the default is the metric's name"),
-		optional("ReturnData", boolean, "false omits the result"),
-		optional("Period", positive, "applies only to an Expression"),
-		optional("AccountId", shortName, "must be the caller's account"),
+		shapes.Optional("Expression", shapes.Text(1, 2048), "not served"),
+		shapes.Optional("Label", shapes.Text(0, 2048), "returned as it is; the default is the metric's name"),
+		shapes.Optional("ReturnData", boolean, "false omits the result"),
+		shapes.Optional("Period", positive, "applies only to an Expression"),
+		shapes.Optional("AccountId", shortName, "must be the caller's account"),
 	)
 	return awsapi.Operation{
 		Name: "GetMetricData", Doc: "Returns one statistic for each of several metrics.",
 		Notes: []string{"if samples may be missing, a result has the StatusCode PartialData, and its Messages say why."},
-		Input: structure("GetMetricDataInput",
-			required("MetricDataQueries", list(query, 1, 500), "the queries"),
+		Input: shapes.Structure("GetMetricDataInput",
+			shapes.Required("MetricDataQueries", shapes.List(query, 1, 500), "the queries"),
 			startMember, endMember, tokenMember,
-			optional("ScanBy", enum("TimestampDescending", "TimestampAscending"), "the default is newest first"),
-			optional("MaxDatapoints", positive, "on one page; at most 100,800 are returned"),
-			optional("LabelOptions", structure("LabelOptions"), "has no effect, because dynamic labels are not expanded"),
+			shapes.Optional("ScanBy", shapes.Enum("TimestampDescending", "TimestampAscending"), "the default is newest first"),
+			shapes.Optional("MaxDatapoints", positive, "on one page; at most 100,800 are returned"),
+			shapes.Optional("LabelOptions", shapes.Structure("LabelOptions"), "has no effect, because dynamic labels are not expanded"),
 		),
 		Errors: []string{codeValue, codeMissing, codeToken}, Resource: awsapi.WholeAccount, Handle: a.reading(a.data),
 	}
@@ -136,10 +137,8 @@ func (a *api) data(ctx context.Context, r *awsapi.Request) (shape.Reply, error) 
 		room -= len(q.points)
 	}
 	return func(o shape.Out) {
-		writeList(o, "MetricDataResults", queries, func(q *dataQuery) { q.write(o) })
-		if token != "" {
-			o.Text("NextToken", token)
-		}
+		shapes.WriteList(o, "MetricDataResults", queries, func(o shape.Out, q *dataQuery) { q.write(o) })
+		shapes.WriteText(o, "NextToken", token)
 		o.Texts("Messages")
 	}, nil
 }
@@ -181,7 +180,7 @@ func (q *dataQuery) write(o shape.Out) {
 		o.Text("StatusCode", "PartialData")
 	}
 	if len(q.messages) > 0 {
-		writeList(o, "Messages", q.messages, func(m message) {
+		shapes.WriteList(o, "Messages", q.messages, func(o shape.Out, m message) {
 			o.Text("Code", m.code)
 			o.Text("Value", m.value)
 		})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 )
 
@@ -17,17 +18,17 @@ func (a *api) listMetrics() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListMetrics", Doc: "Lists the metrics that have received data in the last two weeks, up to 500 on a page.",
 		Notes: []string{"a metric that exists only in the memory of an unreachable node is not listed; if no other matches, the call fails."},
-		Input: structure("ListMetricsInput",
-			optional("Namespace", shortName, "selects this namespace"),
-			optional("MetricName", shortName, "selects this name"),
-			optional("Dimensions", list(structure("DimensionFilter",
-				required("Name", shortName, "the dimension's name"),
-				optional("Value", printable(1024), "the default is any value"),
+		Input: shapes.Structure("ListMetricsInput",
+			shapes.Optional("Namespace", shortName, "selects this namespace"),
+			shapes.Optional("MetricName", shortName, "selects this name"),
+			shapes.Optional("Dimensions", shapes.List(shapes.Structure("DimensionFilter",
+				shapes.Required("Name", shortName, "the dimension's name"),
+				shapes.Optional("Value", printable(1024), "the default is any value"),
 			), 0, 10), "selects metrics that have at least these dimensions"),
 			tokenMember,
-			optional("RecentlyActive", enum("PT3H"), "selects metrics that have received data in the last three hours"),
-			optional("IncludeLinkedAccounts", boolean, "adds OwningAccounts to the response; no accounts are linked"),
-			optional("OwningAccount", shortName, "must be the caller's account"),
+			shapes.Optional("RecentlyActive", shapes.Enum("PT3H"), "selects metrics that have received data in the last three hours"),
+			shapes.Optional("IncludeLinkedAccounts", boolean, "adds OwningAccounts to the response; no accounts are linked"),
+			shapes.Optional("OwningAccount", shortName, "must be the caller's account"),
 		),
 		Errors: []string{codeValue}, Resource: awsapi.WholeAccount, Handle: a.reading(a.list),
 	}
@@ -55,11 +56,11 @@ func (a *api) list(ctx context.Context, r *awsapi.Request) (shape.Reply, error) 
 	}
 	withOwners := r.Bool("IncludeLinkedAccounts")
 	return func(o shape.Out) {
-		writeList(o, "Metrics", ids, func(id series.ID) {
+		shapes.WriteList(o, "Metrics", ids, func(o shape.Out, id series.ID) {
 			m := id.Metric()
 			o.Text("Namespace", m.Namespace)
 			o.Text("MetricName", m.Name)
-			writeList(o, "Dimensions", m.Dimensions, func(d series.Dimension) {
+			shapes.WriteList(o, "Dimensions", m.Dimensions, func(o shape.Out, d series.Dimension) {
 				o.Text("Name", d.Name)
 				o.Text("Value", d.Value)
 			})
@@ -71,13 +72,4 @@ func (a *api) list(ctx context.Context, r *awsapi.Request) (shape.Reply, error) 
 			o.Texts("OwningAccounts", slices.Repeat([]string{f.Realm.Account}, len(ids))...)
 		}
 	}, nil
-}
-
-// writeList writes a list of structures. members writes the members of one to o.
-func writeList[T any](o shape.Out, name string, elements []T, members func(T)) {
-	o.List(name, func(shape.Out) {
-		for _, e := range elements {
-			o.Item(func(shape.Out) { members(e) })
-		}
-	})
 }

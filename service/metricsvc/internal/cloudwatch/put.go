@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 )
 
@@ -26,28 +27,28 @@ const MaxFutureHours = 2
 func Reserved(namespace string) bool { return strings.HasPrefix(namespace, "AWS/") }
 
 func (a *api) putMetricData() awsapi.Operation {
-	datum := structure("MetricDatum", nameMember, dimensionsMember,
-		optional("Timestamp", timestamp, "at most two weeks ago and two hours ahead; the default is now"),
-		optional("Value", double, "one sample"),
-		optional("StatisticValues", structure("StatisticSet",
-			required("SampleCount", double, "greater than 0"),
-			required("Sum", double, "of the samples"),
-			required("Minimum", double, "of the samples"),
-			required("Maximum", double, "of the samples"),
+	datum := shapes.Structure("MetricDatum", nameMember, dimensionsMember,
+		shapes.Optional("Timestamp", timestamp, "at most two weeks ago and two hours ahead; the default is now"),
+		shapes.Optional("Value", double, "one sample"),
+		shapes.Optional("StatisticValues", shapes.Structure("StatisticSet",
+			shapes.Required("SampleCount", double, "greater than 0"),
+			shapes.Required("Sum", double, "of the samples"),
+			shapes.Required("Minimum", double, "of the samples"),
+			shapes.Required("Maximum", double, "of the samples"),
 		), "a summary of samples"),
-		optional("Values", list(double, 0, 150), "several samples"),
-		optional("Counts", list(double, 0, 150), "how often each of Values occurred; the default is 1"),
-		optional("Unit", unit, "the default is None"),
-		optional("StorageResolution", positive, "1 or 60; both are stored by the minute"),
+		shapes.Optional("Values", shapes.List(double, 0, 150), "several samples"),
+		shapes.Optional("Counts", shapes.List(double, 0, 150), "how often each of Values occurred; the default is 1"),
+		shapes.Optional("Unit", unit, "the default is None"),
+		shapes.Optional("StorageResolution", positive, "1 or 60; both are stored by the minute"),
 	)
 	return awsapi.Operation{
 		Name: "PutMetricData", Doc: "Adds samples to metrics. Each datum has exactly one of Value, Values and StatisticValues.",
 		Notes: []string{"the samples can be read at once, and are saved in batches every 5 seconds."},
-		Input: structure("PutMetricDataInput",
-			required("Namespace", shortName, "must not begin with AWS/ or a colon"),
-			optional("MetricData", list(datum, 0, 1000), "at least one datum"),
-			optional("EntityMetricData", list(structure("EntityMetricData"), 0, 1000), "not served"),
-			optional("StrictEntityValidation", boolean, "has no effect without EntityMetricData"),
+		Input: shapes.Structure("PutMetricDataInput",
+			shapes.Required("Namespace", shortName, "must not begin with AWS/ or a colon"),
+			shapes.Optional("MetricData", shapes.List(datum, 0, 1000), "at least one datum"),
+			shapes.Optional("EntityMetricData", shapes.List(shapes.Structure("EntityMetricData"), 0, 1000), "not served"),
+			shapes.Optional("StrictEntityValidation", boolean, "has no effect without EntityMetricData"),
 		),
 		Errors:   []string{codeValue, codeCombination, codeMissing, "Throttling"},
 		Resource: awsapi.WholeAccount, Handle: a.put,

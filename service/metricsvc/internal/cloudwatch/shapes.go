@@ -6,35 +6,14 @@ import (
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 	"github.com/runnel-io/runnel/stream"
 )
 
-func structure(name string, members ...shape.Member) *shape.Shape {
-	return &shape.Shape{Kind: shape.Structure, Name: name, Members: members}
-}
-
-func required(name string, s *shape.Shape, doc string) shape.Member {
-	return shape.Member{Name: name, Shape: s, Doc: doc, Required: true}
-}
-
-func optional(name string, s *shape.Shape, doc string) shape.Member {
-	return shape.Member{Name: name, Shape: s, Doc: doc}
-}
-
-func list(of *shape.Shape, least, most int64) *shape.Shape {
-	return &shape.Shape{Kind: shape.List, Element: of, Bounds: shape.Between(least, most)}
-}
-
-func text(least, most int64) *shape.Shape {
-	return &shape.Shape{Kind: shape.String, Bounds: shape.Between(least, most)}
-}
-
-func enum(values ...string) *shape.Shape { return &shape.Shape{Kind: shape.String, Enum: values} }
-
 // printable is a text that can be part of a series.ID and of a Prometheus label.
 func printable(most int64) *shape.Shape {
-	s := text(1, most)
+	s := shapes.Text(1, most)
 	s.Pattern = &shape.Pattern{Text: `[^\x00-\x1F\x7F]*`, Good: "a", Bad: "\n", Match: func(b []byte) bool {
 		return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return r < ' ' || r == 0x7f })
 	}}
@@ -47,22 +26,22 @@ var (
 	positive  = &shape.Shape{Kind: shape.Integer, Bounds: shape.AtLeast(1)}
 	timestamp = &shape.Shape{Kind: shape.Timestamp}
 	shortName = printable(255)
-	unit      = enum("Seconds", "Microseconds", "Milliseconds", "Bytes", "Kilobytes", "Megabytes", "Gigabytes", "Terabytes",
+	unit      = shapes.Enum("Seconds", "Microseconds", "Milliseconds", "Bytes", "Kilobytes", "Megabytes", "Gigabytes", "Terabytes",
 		"Bits", "Kilobits", "Megabits", "Gigabits", "Terabits", "Percent", "Count",
 		"Bytes/Second", "Kilobytes/Second", "Megabytes/Second", "Gigabytes/Second", "Terabytes/Second",
 		"Bits/Second", "Kilobits/Second", "Megabits/Second", "Gigabits/Second", "Terabits/Second", "Count/Second", "None")
 
-	namespaceMember  = required("Namespace", shortName, "the metric's namespace")
-	nameMember       = required("MetricName", shortName, "the metric's name")
-	dimensionsMember = optional("Dimensions", list(structure("Dimension",
-		required("Name", shortName, "unique within the metric"),
-		required("Value", printable(1024), "the dimension's value"),
+	namespaceMember  = shapes.Required("Namespace", shortName, "the metric's namespace")
+	nameMember       = shapes.Required("MetricName", shortName, "the metric's name")
+	dimensionsMember = shapes.Optional("Dimensions", shapes.List(shapes.Structure("Dimension",
+		shapes.Required("Name", shortName, "unique within the metric"),
+		shapes.Required("Value", printable(1024), "the dimension's value"),
 	), 0, 30), "all of the metric's dimensions, in any order")
-	startMember  = required("StartTime", timestamp, "inclusive; rounded down to a minute")
-	endMember    = required("EndTime", timestamp, "exclusive; rounded up to a minute")
-	periodMember = required("Period", positive, "seconds for each data point, a multiple of 60")
-	unitMember   = optional("Unit", unit, "selects the data that have this unit")
-	tokenMember  = optional("NextToken", text(0, 2*series.MaxIDBytes), "from the previous page")
+	startMember  = shapes.Required("StartTime", timestamp, "inclusive; rounded down to a minute")
+	endMember    = shapes.Required("EndTime", timestamp, "exclusive; rounded up to a minute")
+	periodMember = shapes.Required("Period", positive, "seconds for each data point, a multiple of 60")
+	unitMember   = shapes.Optional("Unit", unit, "selects the data that have this unit")
+	tokenMember  = shapes.Optional("NextToken", shapes.Text(0, 2*series.MaxIDBytes), "from the previous page")
 )
 
 func dimensionsOf(s shape.Struct) (all []series.Dimension) {

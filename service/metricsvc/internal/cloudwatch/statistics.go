@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 )
 
@@ -30,9 +31,9 @@ func (a *api) getMetricStatistics() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetMetricStatistics", Doc: "Returns statistics of one metric for up to 1,440 periods, oldest first.",
 		Notes: []string{"if samples may be missing, the response's Label ends in \"(partial: REASON)\"."},
-		Input: structure("GetMetricStatisticsInput", namespaceMember, nameMember, dimensionsMember, startMember, endMember, periodMember,
-			optional("Statistics", list(enum(statisticNames...), 0, 5), "at least one"),
-			optional("ExtendedStatistics", list(shortName, 0, 10), "not served"),
+		Input: shapes.Structure("GetMetricStatisticsInput", namespaceMember, nameMember, dimensionsMember, startMember, endMember, periodMember,
+			shapes.Optional("Statistics", shapes.List(shapes.Enum(statisticNames...), 0, 5), "at least one"),
+			shapes.Optional("ExtendedStatistics", shapes.List(shortName, 0, 10), "not served"),
 			unitMember,
 		),
 		Errors: []string{codeValue, codeCombination, codeMissing}, Resource: awsapi.WholeAccount, Handle: a.reading(a.statistics),
@@ -82,7 +83,7 @@ func (a *api) statistics(ctx context.Context, r *awsapi.Request) (shape.Reply, e
 	}
 	return func(o shape.Out) {
 		o.Text("Label", label)
-		writeList(o, "Datapoints", result.Points, func(p series.Point) {
+		shapes.WriteList(o, "Datapoints", result.Points, func(o shape.Out, p series.Point) {
 			o.Time("Timestamp", p.Minute*series.MinuteMs)
 			for _, name := range wanted {
 				o.Float(name, statistic(p.Stats, name))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 )
@@ -26,7 +27,7 @@ func (a api) updateVisibility(kind recordKind) awsapi.Operation {
 			}
 			return a.queues.Records.ChangeVisibility(ctx, q, kind.dead, changes)
 		},
-		required("VisibilityTimeoutSeconds", visibilitySeconds, "counted from now; 0 makes the record visible"))
+		shapes.Required("VisibilityTimeoutSeconds", visibilitySeconds, "counted from now; 0 makes the record visible"))
 }
 
 func (a api) restore() awsapi.Operation {
@@ -41,12 +42,12 @@ type batchFunc func(ctx context.Context, r *awsapi.Request, q dispatch.Queue, ha
 
 // batch returns an operation whose entries consist of a receipt handle and the given members.
 func (a api) batch(name, doc string, apply batchFunc, members ...shape.Member) awsapi.Operation {
-	members = slices.Insert(members, 0, required("ReceiptHandle", text(1, 1024), "from the record's latest receive"))
+	members = slices.Insert(members, 0, shapes.Required("ReceiptHandle", shapes.Text(1, 1024), "from the record's latest receive"))
 	return awsapi.Operation{
 		Name: name,
 		Doc:  doc,
-		Input: structure(name+"Input", queueARN,
-			required("Entries", list(maxBatch, structure(name+"RequestEntry", members...)), "each succeeds or fails independently")),
+		Input: shapes.Structure(name+"Input", queueARN,
+			shapes.Required("Entries", shapes.List(shapes.Structure(name+"RequestEntry", members...), 1, maxBatch), "each succeeds or fails independently")),
 		Errors:   recordErrors,
 		Resource: queueResource,
 		Handle: a.onRecords(func(ctx context.Context, r *awsapi.Request, q *control.Queue) (shape.Reply, error) {

@@ -2,10 +2,10 @@ package kinesisapi
 
 import (
 	"context"
-	"slices"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -19,12 +19,12 @@ func (a api) listQueues() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListQueues",
 		Doc:  "Lists the queues of the account and region, ordered by name.",
-		Input: structure("ListQueuesInput",
-			optional("MaxResults", integer(1, 10_000), "queues per page; 100 by default"),
-			optional("NextToken", text(1, 1<<20), "the token from the previous page"),
-			optional("StreamFilter", list(10_000, structure("QueueStreamFilter",
-				streamARN, optional("StreamCreationTimestamp", timestamp, "distinguishes streams that have had the same name"),
-			)), "list only the queues of these streams; repeat it for each page"),
+		Input: shapes.Structure("ListQueuesInput",
+			shapes.Optional("MaxResults", shapes.Integer(1, 10_000), "queues per page; 100 by default"),
+			shapes.Optional("NextToken", shapes.Text(1, 1<<20), "the token from the previous page"),
+			shapes.Optional("StreamFilter", shapes.List(shapes.Structure("QueueStreamFilter",
+				streamARN, shapes.Optional("StreamCreationTimestamp", timestamp, "distinguishes streams that have had the same name"),
+			), 1, 10_000), "list only the queues of these streams; repeat it for each page"),
 		),
 		Errors:   []string{awsapi.CodeInvalidArgument, awsapi.CodeExpiredNextToken},
 		Resource: awsapi.WholeAccount,
@@ -41,28 +41,22 @@ func (a api) handleList(ctx context.Context, r *awsapi.Request) (shape.Reply, er
 	if err != nil {
 		return nil, err
 	}
-	page, err := a.queues.List(ctx, r.Caller.Realm)
+	all, err := a.queues.List(ctx, r.Caller.Realm)
 	if err != nil {
 		return nil, err
 	}
-	page = slices.DeleteFunc(page, func(q *control.Queue) bool { return q.Name <= after || !matches(q) })
+	page, more := shapes.Page(all, r.Int("MaxResults", defaultPageSize), func(q *control.Queue) bool { return q.Name > after && matches(q) })
 	token := ""
-	if size := int(r.Int("MaxResults", defaultPageSize)); len(page) > size {
-		page, token = page[:size], a.broker.SealPage(pageKind, []byte(page[size-1].ARN()))
+	if more {
+		token = a.broker.SealPage(pageKind, []byte(page[len(page)-1].ARN()))
 	}
 	summaries := make([]shape.Reply, len(page))
 	for i, q := range page {
 		summaries[i] = a.summary(q, a.queues.Status(q)) // a reply may run twice, so it must not read the clock
 	}
 	return func(o shape.Out) {
-		o.List("QueueSummaries", func(o shape.Out) {
-			for _, summary := range summaries {
-				o.Item(summary)
-			}
-		})
-		if token != "" {
-			o.Text("NextToken", token)
-		}
+		shapes.WriteList(o, "QueueSummaries", summaries, func(o shape.Out, summary shape.Reply) { summary(o) })
+		shapes.WriteText(o, "NextToken", token)
 	}, nil
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -23,13 +24,13 @@ func (a api) createQueue() awsapi.Operation {
 			"The stream must be in the caller's account.",
 			"The caller also needs kinesis:GetRecords on the stream and, with Tags, kinesis:TagResource on the queue.",
 		},
-		Input: structure("CreateQueueInput",
-			required("QueueName", queueName, "unique in the account and region"),
-			required("StreamConfigurationList", list(10_000, structure("QueueStreamConfiguration",
-				streamARN, optional("StartingPosition", startingPosition, "where delivery begins; LATEST by default"),
-			)), "exactly one entry"),
-			optional("QueueAttributes", queueAttributes, "the queue's settings"),
-			optional("Tags", tagMap, "up to 50 tags"),
+		Input: shapes.Structure("CreateQueueInput",
+			shapes.Required("QueueName", queueName, "unique in the account and region"),
+			shapes.Required("StreamConfigurationList", shapes.List(shapes.Structure("QueueStreamConfiguration",
+				streamARN, shapes.Optional("StartingPosition", startingPosition, "where delivery begins; LATEST by default"),
+			), 1, 10_000), "exactly one entry"),
+			shapes.Optional("QueueAttributes", queueAttributes, "the queue's settings"),
+			shapes.Optional("Tags", tagMap, "up to 50 tags"),
 		),
 		Errors:   changeErrors,
 		Resource: func(r *awsapi.Request) (string, error) { return newQueueOf(r).ARN(), nil },
@@ -97,7 +98,7 @@ func (a api) describeQueue() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DescribeQueue",
 		Doc:      "Returns a queue's status, stream, starting position and attributes.",
-		Input:    structure("DescribeQueueInput", queueARN),
+		Input:    shapes.Structure("DescribeQueueInput", queueARN),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument},
 		Resource: queueResource,
 		Handle: onQueue(func(ctx context.Context, _ *awsapi.Request, ref control.Ref) (shape.Reply, error) {
@@ -114,7 +115,7 @@ func (a api) updateQueue() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "UpdateQueue",
 		Doc:      "Changes the attributes of an ACTIVE queue. Records in flight keep their visibility timeouts.",
-		Input:    structure("UpdateQueueInput", queueARN, required("QueueAttributes", queueAttributes, "absent attributes stay unchanged")),
+		Input:    shapes.Structure("UpdateQueueInput", queueARN, shapes.Required("QueueAttributes", queueAttributes, "absent attributes stay unchanged")),
 		Errors:   changeErrors,
 		Resource: queueResource,
 		Handle: onQueue(func(ctx context.Context, r *awsapi.Request, ref control.Ref) (shape.Reply, error) {
@@ -132,7 +133,7 @@ func (a api) deleteQueue() awsapi.Operation {
 	return awsapi.Operation{
 		Name:     "DeleteQueue",
 		Doc:      "Deletes a queue and invalidates its receipt handles. The stream keeps its records.",
-		Input:    structure("DeleteQueueInput", queueARN),
+		Input:    shapes.Structure("DeleteQueueInput", queueARN),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded},
 		Resource: queueResource,
 		Handle: onQueue(func(ctx context.Context, _ *awsapi.Request, ref control.Ref) (shape.Reply, error) {

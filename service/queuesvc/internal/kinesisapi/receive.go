@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 	"github.com/runnel-io/runnel/stream"
@@ -65,10 +66,10 @@ func (a api) receive(kind recordKind) awsapi.Operation {
 		Name:  name,
 		Doc:   "Returns visible " + kind.noun + " and hides them for the visibility timeout. Waits if there are none.",
 		Notes: []string{"A response holds up to 4 MiB of data, or one larger record."},
-		Input: structure(name+"Input", queueARN,
-			optional("Limit", integer(1, maxBatch), "the most records to return; 10 by default"),
-			optional("WaitTimeSeconds", integer(1, 20), "how long to wait for the first record; 9 by default"),
-			optional("VisibilityTimeoutSeconds", visibilitySeconds, "overrides the queue's visibility timeout"),
+		Input: shapes.Structure(name+"Input", queueARN,
+			shapes.Optional("Limit", shapes.Integer(1, maxBatch), "the most records to return; 10 by default"),
+			shapes.Optional("WaitTimeSeconds", shapes.Integer(1, 20), "how long to wait for the first record; 9 by default"),
+			shapes.Optional("VisibilityTimeoutSeconds", visibilitySeconds, "overrides the queue's visibility timeout"),
 		),
 		Errors: append([]string{
 			awsapi.CodeKMSAccessDenied, awsapi.CodeKMSDisabled, awsapi.CodeKMSInvalidState, awsapi.CodeKMSNotFound,
@@ -134,9 +135,7 @@ func recordList(records []dispatch.Record) shape.Reply {
 func writeRecord(o shape.Out, r *dispatch.Record) {
 	o.Text("ReceiptHandle", r.Handle)
 	o.Text("RecordId", r.ID())
-	if r.PartitionKey != "" {
-		o.Text("PartitionKey", r.PartitionKey)
-	}
+	shapes.WriteText(o, "PartitionKey", r.PartitionKey)
 	o.Blob("Data", r.Data)
 	o.Time("ApproximateArrivalTimestamp", r.ArrivedMs)
 	o.Time("FirstReceiveTimestamp", r.FirstReceivedMs)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 )
 
@@ -27,7 +28,7 @@ func (s api) changeOperation(c change) awsapi.Operation {
 		Input: structure(append([]shape.Member{
 			applicationName,
 			{Name: "CurrentApplicationVersionId", Shape: version, Required: !hasToken, Doc: "from DescribeApplication"},
-			onlyIf(hasToken, optional("ConditionalToken", text(1, 512), "instead of the version")),
+			onlyIf(hasToken, shapes.Optional("ConditionalToken", shapes.Text(1, 512), "instead of the version")),
 		}, c.members...)...),
 		Errors: []string{codeCodeValidation, codeConcurrent, awsapi.CodeInvalidArgument, awsapi.CodeResourceInUse, awsapi.CodeResourceNotFound},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -65,7 +66,9 @@ func versionAnd(more ...func(view, shape.Out)) func(view, shape.Out) {
 	}
 }
 
-func idMember(name string) shape.Member { return required(name, idShape, "from DescribeApplication") }
+func idMember(name string) shape.Member {
+	return shapes.Required(name, idShape, "from DescribeApplication")
+}
 
 func unknownID(request shape.Struct, member string) error {
 	return invalid("The application has no part with %s %s. DescribeApplication returns the IDs.", member, request.Text(member))

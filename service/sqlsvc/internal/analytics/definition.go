@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 )
@@ -18,9 +19,9 @@ func (s api) create() awsapi.Operation {
 		Name: "CreateApplication", Doc: "Creates an application in state READY. Its code is checked when it starts.",
 		Resource: namedApplication,
 		Input: structure(slices.Concat(
-			[]shape.Member{applicationName, optional("ApplicationDescription", text(0, control.MaxDescriptionLength), "any text")},
+			[]shape.Member{applicationName, shapes.Optional("ApplicationDescription", shapes.Text(0, control.MaxDescriptionLength), "any text")},
 			f.definitionMembers(),
-			[]shape.Member{optional("Tags", boundedList(tagShape, 0, 200), "see TagResource")})...),
+			[]shape.Member{shapes.Optional("Tags", shapes.List(tagShape, 0, 200), "see TagResource")})...),
 		Errors: []string{awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded, awsapi.CodeResourceInUse, codeTooManyTags},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			d := app.Definition{Description: r.Text("ApplicationDescription")}
@@ -48,7 +49,7 @@ func (s api) update() awsapi.Operation {
 		notes: []string{"Pumps whose definitions are unchanged keep their open windows."},
 	}
 	if !s.v2 {
-		c.members = []shape.Member{required("ApplicationUpdate", structure(c.members...), "the changes")}
+		c.members = []shape.Member{shapes.Required("ApplicationUpdate", structure(c.members...), "the changes")}
 		c.edit = func(r shape.Struct, d *app.Definition) error {
 			return f.readDefinition(r.Inner("ApplicationUpdate"), d)
 		}
@@ -57,7 +58,7 @@ func (s api) update() awsapi.Operation {
 }
 
 func (f form) parts(element string, s *shape.Shape, doc string) shape.Member {
-	return optional(f.listName(element), list(s), doc)
+	return shapes.Optional(f.listName(element), list(s), doc)
 }
 
 // hasReferences is false for CreateApplication of version 1, which takes no reference table.
@@ -74,11 +75,11 @@ func (f form) definitionMembers() []shape.Member {
 		return append(sql, f.optional("ApplicationCode", codeShape, "SQL statements"), logging)
 	}
 	return []shape.Member{
-		f.needed("RuntimeEnvironment", text(1, 64), "only "+sqlRuntime),
-		onlyIf(!f.updating, optional("ApplicationMode", enum("STREAMING", "INTERACTIVE"), "only STREAMING")),
+		f.needed("RuntimeEnvironment", shapes.Text(1, 64), "only "+sqlRuntime),
+		onlyIf(!f.updating, shapes.Optional("ApplicationMode", shapes.Enum("STREAMING", "INTERACTIVE"), "only STREAMING")),
 		f.needed("ServiceExecutionRole", arnShape, notUsed),
 		f.optional("ApplicationConfiguration", f.configurationShape(structure(sql...)), "the definition"),
-		onlyIf(f.updating, optional("RunConfigurationUpdate", structure(flinkRunMembers()...), "must be empty")),
+		onlyIf(f.updating, shapes.Optional("RunConfigurationUpdate", structure(flinkRunMembers()...), "must be empty")),
 		logging,
 	}
 }
@@ -89,7 +90,7 @@ func (f form) configurationShape(sql *shape.Shape) *shape.Shape {
 	return structure(
 		f.optional("SqlApplicationConfiguration", sql, "the input, outputs and reference table"),
 		f.optional("ApplicationCodeConfiguration", structure(
-			f.needed("CodeContentType", enum("PLAINTEXT", "ZIPFILE"), "only PLAINTEXT"),
+			f.needed("CodeContentType", shapes.Enum("PLAINTEXT", "ZIPFILE"), "only PLAINTEXT"),
 			f.optional("CodeContent", structure(
 				f.optional("TextContent", codeShape, "SQL statements"), zip, flinkOnly(f.name("S3ContentLocation")),
 			), "the code"),

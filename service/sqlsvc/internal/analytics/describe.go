@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 )
 
@@ -14,7 +15,7 @@ func (s api) describe() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DescribeApplication", Doc: "Returns an application's definition, version and state.", Resource: namedApplication,
 		Notes:  []string{"An application that exceeds a limit returns to READY. `runnel app describe` shows why, and so does the error of StopApplication."},
-		Input:  structure(applicationName, onlyIf(s.v2, optional("IncludeAdditionalDetails", booleanShape, "SQL applications have none"))),
+		Input:  structure(applicationName, onlyIf(s.v2, shapes.Optional("IncludeAdditionalDetails", booleanShape, "SQL applications have none"))),
 		Errors: []string{awsapi.CodeResourceNotFound},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			a, err := s.manager.Apps.Get(ctx, keyOf(r))
@@ -24,21 +25,19 @@ func (s api) describe() awsapi.Operation {
 }
 
 func (s api) list() awsapi.Operation {
-	after := optional("ExclusiveStartApplicationName", nameShape, "the last name of the previous page")
+	after := shapes.Optional("ExclusiveStartApplicationName", nameShape, "the last name of the previous page")
 	if s.v2 {
-		after = optional("NextToken", text(1, 512), "from the previous page")
+		after = shapes.Optional("NextToken", shapes.Text(1, 512), "from the previous page")
 	}
 	return awsapi.Operation{
 		Name: "ListApplications", Doc: "Lists the applications of the caller's account and region by name.", Resource: awsapi.WholeAccount,
-		Input:  structure(optional("Limit", integer(1, maxListed), "50 by default"), after),
+		Input:  structure(shapes.Optional("Limit", shapes.Integer(1, maxListed), "50 by default"), after),
 		Errors: []string{awsapi.CodeValidation},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			page, more, err := s.manager.Apps.List(ctx, r.Caller.Realm, r.Text(after.Name), int(r.Int("Limit", maxListed)))
 			return func(o shape.Out) {
-				o.List("ApplicationSummaries", func(o shape.Out) {
-					for _, summary := range page {
-						o.Item(s.view(&app.Application{Summary: summary}).writeSummary)
-					}
+				shapes.WriteList(o, "ApplicationSummaries", page, func(o shape.Out, summary app.Summary) {
+					s.view(&app.Application{Summary: summary}).writeSummary(o)
 				})
 				if !s.v2 {
 					o.Bool("HasMoreApplications", more)
@@ -64,19 +63,19 @@ func (v view) writeSummary(o shape.Out) {
 func (v view) writeDetail(o shape.Out) {
 	o.Struct("ApplicationDetail", func(o shape.Out) {
 		v.writeSummary(o)
-		writeNonEmpty(o, "ApplicationDescription", v.Description)
+		shapes.WriteText(o, "ApplicationDescription", v.Description)
 		// Terraform keeps whole seconds, and sends them back in DeleteApplication.
 		o.Time("CreateTimestamp", v.CreatedMs/1000*1000)
 		o.Time("LastUpdateTimestamp", v.UpdatedMs/1000*1000)
 		v.writeLogging(o)
 		if v.v2 {
-			writeNonEmpty(o, "ServiceExecutionRole", v.Role)
+			shapes.WriteText(o, "ServiceExecutionRole", v.Role)
 			o.Text("ConditionalToken", conditionalToken(v.Application))
 			o.Struct("ApplicationConfigurationDescription", v.writeConfiguration)
 			return
 		}
 		o.Int("ApplicationVersionId", v.Version)
-		writeNonEmpty(o, "ApplicationCode", v.Code)
+		shapes.WriteText(o, "ApplicationCode", v.Code)
 		v.writeSQLParts(o)
 	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/stream"
@@ -17,12 +18,12 @@ func (s api) discover() awsapi.Operation {
 		Name: "DiscoverInputSchema", Doc: "Infers a schema from a sample of a stream, a delivery stream or an object.", Resource: awsapi.WholeAccount,
 		Notes: []string{"NOW samples recent records, so no producer has to be running. If the source is empty, the call waits five seconds for a record."},
 		Input: structure(
-			optional("ResourceARN", arnShape, "a stream or a delivery stream"),
-			optional("S3Configuration", f.objectShape("RoleARN"), "an object, instead of ResourceARN"),
-			onlyIf(!s.v2, optional("RoleARN", arnShape, "not used")),
-			onlyIf(s.v2, required("ServiceExecutionRole", arnShape, "not used")),
-			optional(positionMember, positionShape, "where to sample"),
-			optional("InputProcessingConfiguration", f.processorShape(), "a pre-processor for the sample")),
+			shapes.Optional("ResourceARN", arnShape, "a stream or a delivery stream"),
+			shapes.Optional("S3Configuration", f.objectShape("RoleARN"), "an object, instead of ResourceARN"),
+			onlyIf(!s.v2, shapes.Optional("RoleARN", arnShape, "not used")),
+			onlyIf(s.v2, shapes.Required("ServiceExecutionRole", arnShape, "not used")),
+			shapes.Optional(positionMember, positionShape, "where to sample"),
+			shapes.Optional("InputProcessingConfiguration", f.processorShape(), "a pre-processor for the sample")),
 		Errors: []string{awsapi.CodeInvalidArgument, codeUnavailable, codeNoSchema},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			found, err := s.manager.Discover(ctx, r.Authorize, r.Caller.Realm, f.readSample(r.Struct))

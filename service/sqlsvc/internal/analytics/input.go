@@ -3,6 +3,7 @@ package analytics
 import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 )
@@ -14,12 +15,12 @@ func (f form) inputShape() *shape.Shape {
 		f.optional("KinesisStreamsInput", f.resourceShape(), "a stream as the source"),
 		f.optional("KinesisFirehoseInput", f.resourceShape(), "a delivery stream as the source"),
 		f.optional("InputProcessingConfiguration", f.processorShape(), "the pre-processor"),
-		f.optional("InputParallelism", structure(f.optional("Count", integer(1, control.MaxParallelism), "1 by default")), "the number of input streams"),
+		f.optional("InputParallelism", structure(f.optional("Count", shapes.Integer(1, control.MaxParallelism), "1 by default")), "the number of input streams"),
 		f.needed("InputSchema", f.schemaShape(), "maps records to rows"))
 }
 
 func (f form) processorShape() *shape.Shape {
-	return structure(required(f.name("InputLambdaProcessor"), f.resourceShape(), "the function"))
+	return structure(shapes.Required(f.name("InputLambdaProcessor"), f.resourceShape(), "the function"))
 }
 
 func checkInputID(v shape.Struct, d *app.Definition) error {
@@ -71,7 +72,7 @@ func (v view) writeInputs(o shape.Out) {
 		o.Struct("InputParallelism", func(o shape.Out) { o.Int("Count", int64(in.Parallelism)) })
 		o.Struct("InputStartingPositionConfiguration", func(o shape.Out) {
 			if v.Run.Position != app.AtTimestamp { // which the model does not have
-				writeNonEmpty(o, "InputStartingPosition", string(v.Run.Position))
+				shapes.WriteText(o, "InputStartingPosition", string(v.Run.Position))
 			}
 		})
 	})
@@ -89,7 +90,7 @@ func (s api) addInput() awsapi.Operation {
 	f := s.creation()
 	return s.changeOperation(change{
 		name: "AddApplicationInput", doc: "Adds the streaming input. An application has at most one.",
-		members: []shape.Member{required("Input", f.inputShape(), "the input")},
+		members: []shape.Member{shapes.Required("Input", f.inputShape(), "the input")},
 		edit:    func(r shape.Struct, d *app.Definition) error { return f.readInput(r.Inner("Input"), d) },
 		reply:   versionAnd(view.writeInputs),
 	})
@@ -99,7 +100,7 @@ func (s api) addProcessor() awsapi.Operation {
 	f := s.creation()
 	return s.changeOperation(change{
 		name: "AddApplicationInputProcessingConfiguration", doc: "Adds a function that transforms records before they are mapped to rows.",
-		members: []shape.Member{idMember("InputId"), required("InputProcessingConfiguration", f.processorShape(), "the pre-processor")},
+		members: []shape.Member{idMember("InputId"), shapes.Required("InputProcessingConfiguration", f.processorShape(), "the pre-processor")},
 		edit: func(r shape.Struct, d *app.Definition) error {
 			if err := checkInputID(r, d); err != nil {
 				return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 )
@@ -26,10 +27,10 @@ func (s api) start() awsapi.Operation {
 	if s.v2 {
 		listName, idName = "SqlRunConfigurations", "InputId"
 	}
-	inputs := required(listName, list(structure(idMember(idName), required(positionMember, positionShape, "where to begin"))), "at most one")
+	inputs := shapes.Required(listName, list(structure(idMember(idName), shapes.Required(positionMember, positionShape, "where to begin"))), "at most one")
 	if s.v2 {
 		inputs.Required = false
-		inputs = optional("RunConfiguration", structure(append(flinkRunMembers(), inputs)...), "how to start")
+		inputs = shapes.Optional("RunConfiguration", structure(append(flinkRunMembers(), inputs)...), "how to start")
 	}
 	return awsapi.Operation{
 		Name: "StartApplication", Doc: "Checks the code of a READY application and starts it.", Resource: namedApplication,
@@ -62,7 +63,7 @@ func (s api) start() awsapi.Operation {
 func (s api) stop() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "StopApplication", Doc: "Stops a running application.", Resource: namedApplication,
-		Input:  structure(applicationName, onlyIf(s.v2, optional("Force", booleanShape, "not needed: STARTING and UPDATING applications can always be stopped"))),
+		Input:  structure(applicationName, onlyIf(s.v2, shapes.Optional("Force", booleanShape, "not needed: STARTING and UPDATING applications can always be stopped"))),
 		Errors: []string{awsapi.CodeResourceInUse, awsapi.CodeResourceNotFound},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			return nil, s.manager.Stop(ctx, keyOf(r))
@@ -73,7 +74,7 @@ func (s api) stop() awsapi.Operation {
 func (s api) delete() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DeleteApplication", Doc: "Stops an application and deletes it with its state.", Resource: namedApplication,
-		Input:  structure(applicationName, required("CreateTimestamp", &shape.Shape{Kind: shape.Timestamp}, "from DescribeApplication")),
+		Input:  structure(applicationName, shapes.Required("CreateTimestamp", &shape.Shape{Kind: shape.Timestamp}, "from DescribeApplication")),
 		Errors: []string{codeConcurrent, awsapi.CodeResourceNotFound},
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			return nil, s.manager.Delete(ctx, keyOf(r), time.UnixMilli(max(r.Int("CreateTimestamp", 0), 0)))

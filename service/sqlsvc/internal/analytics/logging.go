@@ -3,6 +3,7 @@ package analytics
 import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 )
 
@@ -43,7 +44,7 @@ func (s api) addLogging() awsapi.Operation {
 	return s.changeOperation(change{
 		name: "AddApplicationCloudWatchLoggingOption", doc: "Adds a logging option. An application has at most one.", token: true,
 		notes:   []string{"The option has no effect. `runnel app describe` and the node's log show an application's problems."},
-		members: []shape.Member{required("CloudWatchLoggingOption", f.loggingShape(), "the option")},
+		members: []shape.Member{shapes.Required("CloudWatchLoggingOption", f.loggingShape(), "the option")},
 		edit: func(r shape.Struct, d *app.Definition) error {
 			return f.readLogging(r.Inner("CloudWatchLoggingOption"), d)
 		},

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 )
@@ -16,7 +17,7 @@ func (f form) outputShape() *shape.Shape {
 		f.optional("KinesisStreamsOutput", f.resourceShape(), "a stream as the destination"),
 		f.optional("KinesisFirehoseOutput", f.resourceShape(), "a delivery stream as the destination"),
 		f.optional("LambdaOutput", f.resourceShape(), "a function as the destination"),
-		f.needed("DestinationSchema", structure(required("RecordFormatType", formatShape, "the format of the records")), "maps rows to records"))
+		f.needed("DestinationSchema", structure(shapes.Required("RecordFormatType", formatShape, "the format of the records")), "maps rows to records"))
 }
 
 func outputIndex(v shape.Struct, d *app.Definition) (int, error) {
@@ -43,15 +44,11 @@ func (f form) readOutput(v shape.Struct, d *app.Definition) (err error) {
 }
 
 func (v view) writeOutputs(o shape.Out) {
-	o.List("OutputDescriptions", func(o shape.Out) {
-		for _, out := range v.Outputs {
-			o.Item(func(o shape.Out) {
-				o.Text("OutputId", out.ID)
-				o.Text("Name", out.Stream)
-				v.writeResource(o, kindNames[out.Destination.Kind]+"OutputDescription", out.Destination)
-				o.Struct("DestinationSchema", func(o shape.Out) { o.Text("RecordFormatType", string(out.Format)) })
-			})
-		}
+	shapes.WriteList(o, "OutputDescriptions", v.Outputs, func(o shape.Out, out app.Output) {
+		o.Text("OutputId", out.ID)
+		o.Text("Name", out.Stream)
+		v.writeResource(o, kindNames[out.Destination.Kind]+"OutputDescription", out.Destination)
+		o.Struct("DestinationSchema", func(o shape.Out) { o.Text("RecordFormatType", string(out.Format)) })
 	})
 }
 
@@ -60,7 +57,7 @@ func (s api) addOutput() awsapi.Operation {
 	return s.changeOperation(change{
 		name: "AddApplicationOutput", doc: "Sends the rows of an in-application stream to a destination. An application has at most three outputs.",
 		notes:   []string{"Output to streams and delivery streams is exactly once. Output to functions is at least once."},
-		members: []shape.Member{required("Output", f.outputShape(), "the output")},
+		members: []shape.Member{shapes.Required("Output", f.outputShape(), "the output")},
 		edit:    func(r shape.Struct, d *app.Definition) error { return f.readOutput(r.Inner("Output"), d) },
 		reply:   versionAnd(view.writeOutputs),
 	})

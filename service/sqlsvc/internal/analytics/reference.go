@@ -3,6 +3,7 @@ package analytics
 import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
@@ -11,13 +12,13 @@ import (
 func (f form) referenceShape() *shape.Shape {
 	return structure(
 		f.id("ReferenceId"),
-		f.needed("TableName", text(1, control.MaxSQLNameLength), "case-sensitive, as if quoted"),
+		f.needed("TableName", shapes.Text(1, control.MaxSQLNameLength), "case-sensitive, as if quoted"),
 		f.needed("S3ReferenceDataSource", f.objectShape("ReferenceRoleARN"), "the object"),
 		f.needed("ReferenceSchema", f.creation().schemaShape(), "maps the object to rows"))
 }
 
 func (f form) objectShape(role string) *shape.Shape {
-	return structure(f.needed("BucketARN", arnShape, "the bucket"), f.needed("FileKey", text(1, control.MaxKeyLength), "the object's key"), f.role(role))
+	return structure(f.needed("BucketARN", arnShape, "the bucket"), f.needed("FileKey", shapes.Text(1, control.MaxKeyLength), "the object's key"), f.role(role))
 }
 
 func (f form) readObject(v shape.Struct, role string, to *app.Object) {
@@ -66,7 +67,7 @@ func (s api) addReference() awsapi.Operation {
 	f := s.creation()
 	return s.changeOperation(change{
 		name: "AddApplicationReferenceDataSource", doc: "Adds a table that is loaded from an object at each start and update. An application has at most one.",
-		members: []shape.Member{required("ReferenceDataSource", f.referenceShape(), "the table")},
+		members: []shape.Member{shapes.Required("ReferenceDataSource", f.referenceShape(), "the table")},
 		edit: func(r shape.Struct, d *app.Definition) error {
 			return f.readReference(r.Inner("ReferenceDataSource"), d)
 		},

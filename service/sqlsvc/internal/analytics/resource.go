@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 )
 
@@ -50,7 +51,7 @@ func (v view) writeRole(o shape.Out, member, role string) {
 	if !v.v2 {
 		role = cmp.Or(role, v.Role)
 	}
-	writeNonEmpty(o, member, role)
+	shapes.WriteText(o, member, role)
 }
 
 func (v view) writeResource(o shape.Out, member string, r app.Resource) {

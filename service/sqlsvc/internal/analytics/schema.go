@@ -4,28 +4,29 @@ import (
 	"cmp"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 )
 
 func (f form) schemaShape() *shape.Shape {
 	column := structure(
-		required("Name", f.v2Text(1, 256, sqlPattern), "case-sensitive, as if quoted"),
-		optional("Mapping", text(0, 65535), "a JSON path"),
-		required("SqlType", text(1, 100), "such as VARCHAR(16)"))
+		shapes.Required("Name", f.v2Text(1, 256, sqlPattern), "case-sensitive, as if quoted"),
+		shapes.Optional("Mapping", shapes.Text(0, 65535), "a JSON path"),
+		shapes.Required("SqlType", shapes.Text(1, 100), "such as VARCHAR(16)"))
 	column.Name = "RecordColumn"
 	return structure(
 		f.needed("RecordFormat", structure(
-			required("RecordFormatType", formatShape, "the format of the records"),
-			optional("MappingParameters", structure(
-				optional("JSONMappingParameters", structure(
-					required("RecordRowPath", f.v2Text(1, 65535, pathPattern), "usually $")), "for JSON"),
-				optional("CSVMappingParameters", structure(
-					required("RecordRowDelimiter", text(1, 1024), "separates rows"),
-					required("RecordColumnDelimiter", text(1, 1024), "separates columns")), "for CSV"),
+			shapes.Required("RecordFormatType", formatShape, "the format of the records"),
+			shapes.Optional("MappingParameters", structure(
+				shapes.Optional("JSONMappingParameters", structure(
+					shapes.Required("RecordRowPath", f.v2Text(1, 65535, pathPattern), "usually $")), "for JSON"),
+				shapes.Optional("CSVMappingParameters", structure(
+					shapes.Required("RecordRowDelimiter", shapes.Text(1, 1024), "separates rows"),
+					shapes.Required("RecordColumnDelimiter", shapes.Text(1, 1024), "separates columns")), "for CSV"),
 			), "the format's parameters"),
 		), "the format"),
-		f.optional("RecordEncoding", enum("UTF-8"), "the encoding"),
-		shape.Member{Name: f.listName("RecordColumn"), Shape: boundedList(column, 1, format.MaxColumns), Required: !f.updating, Doc: "all columns, in order"})
+		f.optional("RecordEncoding", shapes.Enum("UTF-8"), "the encoding"),
+		shape.Member{Name: f.listName("RecordColumn"), Shape: shapes.List(column, 1, format.MaxColumns), Required: !f.updating, Doc: "all columns, in order"})
 }
 
 func (f form) readSchema(v shape.Struct, to *format.Schema) {
@@ -52,15 +53,11 @@ func schemaReply(s format.Schema) shape.Reply {
 			o.Text("RecordFormatType", string(s.Format))
 			writeMappingParameters(o, s)
 		})
-		writeNonEmpty(o, "RecordEncoding", s.Encoding)
-		o.List("RecordColumns", func(o shape.Out) {
-			for _, c := range s.Columns {
-				o.Item(func(o shape.Out) {
-					o.Text("Name", c.Name)
-					writeNonEmpty(o, "Mapping", c.Mapping)
-					o.Text("SqlType", c.Type)
-				})
-			}
+		shapes.WriteText(o, "RecordEncoding", s.Encoding)
+		shapes.WriteList(o, "RecordColumns", s.Columns, func(o shape.Out, c format.Column) {
+			o.Text("Name", c.Name)
+			shapes.WriteText(o, "Mapping", c.Mapping)
+			o.Text("SqlType", c.Type)
 		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/stream"
@@ -73,8 +74,8 @@ func (s api) service(date string, operations []awsapi.Operation) awsapi.Service 
 // wrap adds what all operations share.
 func (s api) wrap(handle handler) handler {
 	return func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-		if member := unsupportedMember(r.Struct); member != "" {
-			return nil, s.translate(unsupported(member))
+		if path := shapes.FindUnsupported(r.Struct, nil); path != nil {
+			return nil, s.translate(unsupported(path[len(path)-1]))
 		}
 		r.Caller = r.Caller.AsOwner() // see control.Authorize
 		reply, err := handle(ctx, r)

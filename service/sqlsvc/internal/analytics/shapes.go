@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
@@ -16,35 +17,19 @@ var (
 	sqlPattern  = shape.Regexp(`[^-\s<>&]*`, "a", "<")
 	pathPattern = shape.Regexp(`\$\S*`, "$", "a")
 
-	nameShape    = matching(1, 128, namePattern)
-	idShape      = matching(1, 50, namePattern)
-	arnShape     = matching(1, 2048, shape.Regexp(`arn:.*`, "arn:", "a"))
-	codeShape    = text(0, control.MaxCodeLength)
-	formatShape  = enum(string(format.JSON), string(format.CSV))
+	nameShape    = shapes.Matching(1, 128, namePattern)
+	idShape      = shapes.Matching(1, 50, namePattern)
+	arnShape     = shapes.Matching(1, 2048, shape.Regexp(`arn:.*`, "arn:", "a"))
+	codeShape    = shapes.Text(0, control.MaxCodeLength)
+	formatShape  = shapes.Enum(string(format.JSON), string(format.CSV))
 	booleanShape = &shape.Shape{Kind: shape.Boolean}
 
-	applicationName = required("ApplicationName", nameShape, "the application")
-	positionShape   = structure(optional("InputStartingPosition",
-		enum(string(app.Now), string(app.TrimHorizon), string(app.LastStoppedPoint)), "NOW by default"))
+	applicationName = shapes.Required("ApplicationName", nameShape, "the application")
+	positionShape   = structure(shapes.Optional("InputStartingPosition",
+		shapes.Enum(string(app.Now), string(app.TrimHorizon), string(app.LastStoppedPoint)), "NOW by default"))
 )
 
-func text(low, high int64) *shape.Shape { return matching(low, high, nil) }
-
-func matching(low, high int64, p *shape.Pattern) *shape.Shape {
-	return &shape.Shape{Kind: shape.String, Bounds: shape.Between(low, high), Pattern: p}
-}
-
-func enum(values ...string) *shape.Shape { return &shape.Shape{Kind: shape.String, Enum: values} }
-
-func integer(low, high int64) *shape.Shape {
-	return &shape.Shape{Kind: shape.Integer, Bounds: shape.Between(low, high)}
-}
-
 func list(element *shape.Shape) *shape.Shape { return &shape.Shape{Kind: shape.List, Element: element} }
-
-func boundedList(element *shape.Shape, low, high int64) *shape.Shape {
-	return &shape.Shape{Kind: shape.List, Element: element, Bounds: shape.Between(low, high)}
-}
 
 // structure leaves out the members that onlyIf has cleared.
 func structure(members ...shape.Member) *shape.Shape {
@@ -58,20 +43,12 @@ func onlyIf(present bool, m shape.Member) shape.Member {
 	return m
 }
 
-func required(name string, s *shape.Shape, doc string) shape.Member {
-	return shape.Member{Name: name, Shape: s, Required: true, Doc: doc}
-}
-
-func optional(name string, s *shape.Shape, doc string) shape.Member {
-	return shape.Member{Name: name, Shape: s, Doc: doc}
-}
-
 // v2Text is a string to which only version 2 applies the pattern.
 func (s api) v2Text(low, high int64, p *shape.Pattern) *shape.Shape {
 	if !s.v2 {
 		p = nil
 	}
-	return matching(low, high, p)
+	return shapes.Matching(low, high, p)
 }
 
 // form declares and reads the parts of an application. The API has each part twice: as it is
@@ -102,7 +79,7 @@ func (f form) needed(name string, s *shape.Shape, doc string) shape.Member {
 }
 
 func (f form) optional(name string, s *shape.Shape, doc string) shape.Member {
-	return optional(f.name(name), s, doc)
+	return shapes.Optional(f.name(name), s, doc)
 }
 
 func (f form) id(name string) shape.Member {
@@ -131,19 +108,5 @@ func (f form) readText(v shape.Struct, member string, to *string) {
 func (f form) readRole(v shape.Struct, member string, to *string) {
 	if !f.v2 {
 		f.readText(v, member, to)
-	}
-}
-
-func texts(v shape.Struct, member string) (all []string) {
-	for _, item := range v.Get(member).Items {
-		all = append(all, string(item.Bytes))
-	}
-	return all
-}
-
-// writeNonEmpty writes a string member unless it is empty.
-func writeNonEmpty(o shape.Out, name, value string) {
-	if value != "" {
-		o.Text(name, value)
 	}
 }

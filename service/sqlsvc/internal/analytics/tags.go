@@ -2,21 +2,20 @@ package analytics
 
 import (
 	"context"
-	"maps"
 	"regexp"
-	"slices"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/stream"
 )
 
 var (
 	tagShape = &shape.Shape{Kind: shape.Structure, Name: "Tag", Members: []shape.Member{
-		required("Key", text(1, 128), "the key"), optional("Value", text(0, 256), "the value"),
+		shapes.Required("Key", shapes.Text(1, 128), "the key"), shapes.Optional("Value", shapes.Text(0, 256), "the value"),
 	}}
-	taggedMember   = required("ResourceARN", arnShape, "the application")
+	taggedMember   = shapes.Required("ResourceARN", arnShape, "the application")
 	applicationARN = regexp.MustCompile(`^arn:[a-z-]+:kinesisanalytics:([a-z0-9-]+):(\d{12}):application/([\w.-]{1,128})$`)
 )
 
@@ -61,7 +60,7 @@ func (s api) tag() awsapi.Operation {
 	return tagOperation(awsapi.Operation{
 		Name: "TagResource", Doc: "Adds or replaces tags. An application has at most 50.",
 		Notes:  []string{"With the tag `runnel:rowtime` = `arrival`, ROWTIME is each record's arrival time from the next start on."},
-		Input:  structure(taggedMember, required("Tags", boundedList(tagShape, 1, 200), "the tags")),
+		Input:  structure(taggedMember, shapes.Required("Tags", shapes.List(tagShape, 1, 200), "the tags")),
 		Errors: []string{awsapi.CodeResourceInUse, codeTooManyTags},
 	}, func(ctx context.Context, r *awsapi.Request, k app.Key) (shape.Reply, error) {
 		return nil, s.manager.Tag(ctx, k, readTags(r), nil)
@@ -71,10 +70,10 @@ func (s api) tag() awsapi.Operation {
 func (s api) untag() awsapi.Operation {
 	return tagOperation(awsapi.Operation{
 		Name: "UntagResource", Doc: "Removes tags.",
-		Input:  structure(taggedMember, required("TagKeys", boundedList(text(1, 128), 1, 200), "unknown keys are ignored")),
+		Input:  structure(taggedMember, shapes.Required("TagKeys", shapes.List(shapes.Text(1, 128), 1, 200), "unknown keys are ignored")),
 		Errors: []string{awsapi.CodeResourceInUse},
 	}, func(ctx context.Context, r *awsapi.Request, k app.Key) (shape.Reply, error) {
-		return nil, s.manager.Tag(ctx, k, nil, texts(r.Struct, "TagKeys"))
+		return nil, s.manager.Tag(ctx, k, nil, shapes.Texts(r.Struct.Get("TagKeys")))
 	})
 }
 
@@ -83,15 +82,6 @@ func (s api) listTags() awsapi.Operation {
 		Name: "ListTagsForResource", Doc: "Lists an application's tags by key.", Input: structure(taggedMember),
 	}, func(ctx context.Context, _ *awsapi.Request, k app.Key) (shape.Reply, error) {
 		a, err := s.manager.Apps.Get(ctx, k)
-		return func(o shape.Out) {
-			o.List("Tags", func(o shape.Out) {
-				for _, key := range slices.Sorted(maps.Keys(a.Tags)) {
-					o.Item(func(o shape.Out) {
-						o.Text("Key", key)
-						o.Text("Value", a.Tags[key])
-					})
-				}
-			})
-		}, err
+		return func(o shape.Out) { shapes.WriteTags(o, a.Tags) }, err
 	})
 }

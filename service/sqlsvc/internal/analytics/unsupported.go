@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // unsupportedOperations returns the rest of version 2, so that SDKs get an error that they model.
@@ -29,22 +30,4 @@ func unsupported(what string) error {
 }
 
 // flinkOnly declares a structure that requests must not have.
-func flinkOnly(name string) shape.Member {
-	return shape.Member{Name: name, Shape: structure(), Missing: true, Doc: "not supported"}
-}
-
-// unsupportedMember returns the name of a member of v, at any depth, that is not supported, or "".
-func unsupportedMember(v shape.Struct) string {
-	for _, m := range v.Shape.Members {
-		switch {
-		case !v.Has(m.Name):
-		case m.Missing:
-			return m.Name
-		case m.Shape.Kind == shape.Structure:
-			if name := unsupportedMember(v.Inner(m.Name)); name != "" {
-				return name
-			}
-		}
-	}
-	return ""
-}
+func flinkOnly(name string) shape.Member { return shapes.Unsupported(name, structure()) }

@@ -3,6 +3,7 @@ package analytics
 import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 )
 
@@ -10,7 +11,7 @@ const vpcID = "VpcConfigurationId"
 
 func (f form) vpcShape() *shape.Shape {
 	ids := func(element string, most int64) shape.Member {
-		return shape.Member{Name: f.listName(element), Shape: boundedList(text(1, 256), 1, most), Required: !f.updating, Doc: notUsed}
+		return shape.Member{Name: f.listName(element), Shape: shapes.List(shapes.Text(1, 256), 1, most), Required: !f.updating, Doc: notUsed}
 	}
 	return structure(f.id(vpcID), ids("SubnetId", 16), ids("SecurityGroupId", 5))
 }
@@ -26,10 +27,10 @@ func (f form) readVPC(v shape.Struct, d *app.Definition) error {
 	case !f.updating:
 		d.VPC = &app.VPC{}
 	}
-	if ids := texts(v, f.listName("SubnetId")); ids != nil {
+	if ids := shapes.Texts(v.Get(f.listName("SubnetId"))); ids != nil {
 		d.VPC.Subnets = ids
 	}
-	if ids := texts(v, f.listName("SecurityGroupId")); ids != nil {
+	if ids := shapes.Texts(v.Get(f.listName("SecurityGroupId"))); ids != nil {
 		d.VPC.SecurityGroups = ids
 	}
 	return nil
@@ -47,7 +48,7 @@ func (s api) addVPC() awsapi.Operation {
 	return s.changeOperation(change{
 		name: "AddApplicationVpcConfiguration", doc: "Adds a VPC configuration. An application has at most one.", token: true,
 		notes:   []string{"The configuration has no effect."},
-		members: []shape.Member{required("VpcConfiguration", f.vpcShape(), "the configuration")},
+		members: []shape.Member{shapes.Required("VpcConfiguration", f.vpcShape(), "the configuration")},
 		edit:    func(r shape.Struct, d *app.Definition) error { return f.readVPC(r.Inner("VpcConfiguration"), d) },
 		reply:   versionAnd(func(v view, o shape.Out) { o.Struct("VpcConfigurationDescription", v.writeVPC) }),
 	})

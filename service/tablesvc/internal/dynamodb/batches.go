@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/expr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
@@ -18,10 +19,10 @@ const (
 )
 
 var (
-	keysAndAttributes = structure("KeysAndAttributes",
-		required("Keys", list(document, shape.AtLeast(1)), "at most 100"), attributesMember, consistentMember, projectionMember, namesMember)
-	writeRequest = structure("WriteRequest",
-		optional("PutRequest", structure("PutRequest", itemMember), ""), optional("DeleteRequest", structure("DeleteRequest", keyMember), ""))
+	keysAndAttributes = shapes.Structure("KeysAndAttributes",
+		shapes.Required("Keys", &shape.Shape{Kind: shape.List, Element: document, Bounds: shape.AtLeast(1)}, "at most 100"), attributesMember, consistentMember, projectionMember, namesMember)
+	writeRequest = shapes.Structure("WriteRequest",
+		shapes.Optional("PutRequest", shapes.Structure("PutRequest", itemMember), ""), shapes.Optional("DeleteRequest", shapes.Structure("DeleteRequest", keyMember), ""))
 )
 
 // tableReads is one table's part of a BatchGetItem.
@@ -36,8 +37,8 @@ func (s service) batchGetItem() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "BatchGetItem", Doc: "Returns up to 100 items from several tables. It needs `dynamodb:BatchGetItem` on each.",
 		Notes: []string{"a response holds about 8 MB of items; the other keys are returned in `UnprocessedKeys`."},
-		Input: structure("BatchGetItemInput",
-			required("RequestItems", mapOf(nameOrARN, keysAndAttributes), "by table: `Keys`, and the options of GetItem"), capacityMember),
+		Input: shapes.Structure("BatchGetItemInput",
+			shapes.Required("RequestItems", mapOf(nameOrARN, keysAndAttributes), "by table: `Keys`, and the options of GetItem"), capacityMember),
 		Errors: []string{awsapi.CodeResourceNotFound}, AnyCaller: true, Unaudited: true, // see authorizedTable
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			tables, refs, err := c.parseBatchReads(ctx)
@@ -142,8 +143,8 @@ func (t *tableReads) writeUnprocessed(o shape.Out) {
 func (s service) batchWriteItem() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "BatchWriteItem", Doc: "Puts or deletes up to 25 items in several tables. It needs `dynamodb:BatchWriteItem` on each.",
-		Input: structure("BatchWriteItemInput",
-			required("RequestItems", mapOf(nameOrARN, list(writeRequest, shape.Between(1, maxBatchWrites))), "by table: a list of `PutRequest` or `DeleteRequest`"),
+		Input: shapes.Structure("BatchWriteItemInput",
+			shapes.Required("RequestItems", mapOf(nameOrARN, shapes.List(writeRequest, 1, maxBatchWrites)), "by table: a list of `PutRequest` or `DeleteRequest`"),
 			capacityMember, collectionsMember),
 		Errors: []string{awsapi.CodeResourceNotFound, awsapi.CodeThroughputExceeded}, AnyCaller: true, Unaudited: true, // see authorizedTable
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 )
@@ -23,34 +24,34 @@ var (
 	long     = &shape.Shape{Kind: shape.Long}
 	positive = &shape.Shape{Kind: shape.Long, Bounds: shape.AtLeast(1)}
 
-	attributeDefinitions = list(structure("AttributeDefinition",
-		required("AttributeName", keyName, ""), required("AttributeType", enum("B", "N", "S"), "")), nil)
-	keySchemaMember = required("KeySchema", list(structure("KeySchemaElement",
-		required("AttributeName", keyName, ""), required("KeyType", enum("HASH", "RANGE"), "")), shape.Between(1, 2)), "the hash key, then the sort key")
-	indexNameMember       = required("IndexName", plainName, "")
-	indexProjectionMember = required("Projection", structure("Projection",
-		optional("ProjectionType", enum(store.ProjectAll, store.ProjectInclude, store.ProjectKeys), ""),
-		optional("NonKeyAttributes", list(keyName, shape.Between(1, 20)), "for INCLUDE")), "")
+	attributeDefinitions = &shape.Shape{Kind: shape.List, Element: shapes.Structure("AttributeDefinition",
+		shapes.Required("AttributeName", keyName, ""), shapes.Required("AttributeType", shapes.Enum("B", "N", "S"), ""))}
+	keySchemaMember = shapes.Required("KeySchema", shapes.List(shapes.Structure("KeySchemaElement",
+		shapes.Required("AttributeName", keyName, ""), shapes.Required("KeyType", shapes.Enum("HASH", "RANGE"), "")), 1, 2), "the hash key, then the sort key")
+	indexNameMember       = shapes.Required("IndexName", plainName, "")
+	indexProjectionMember = shapes.Required("Projection", shapes.Structure("Projection",
+		shapes.Optional("ProjectionType", shapes.Enum(store.ProjectAll, store.ProjectInclude, store.ProjectKeys), ""),
+		shapes.Optional("NonKeyAttributes", shapes.List(keyName, 1, 20), "for INCLUDE")), "")
 
 	throughputMembers = []shape.Member{
-		optional("ProvisionedThroughput", structure("ProvisionedThroughput",
-			required("ReadCapacityUnits", positive, ""), required("WriteCapacityUnits", positive, "")), noEffect),
-		optional("OnDemandThroughput", structure("OnDemandThroughput",
-			optional("MaxReadRequestUnits", long, ""), optional("MaxWriteRequestUnits", long, "")), noEffect),
-		optional("WarmThroughput", structure("WarmThroughput",
-			optional("ReadUnitsPerSecond", long, ""), optional("WriteUnitsPerSecond", long, "")), noEffect),
+		shapes.Optional("ProvisionedThroughput", shapes.Structure("ProvisionedThroughput",
+			shapes.Required("ReadCapacityUnits", positive, ""), shapes.Required("WriteCapacityUnits", positive, "")), noEffect),
+		shapes.Optional("OnDemandThroughput", shapes.Structure("OnDemandThroughput",
+			shapes.Optional("MaxReadRequestUnits", long, ""), shapes.Optional("MaxWriteRequestUnits", long, "")), noEffect),
+		shapes.Optional("WarmThroughput", shapes.Structure("WarmThroughput",
+			shapes.Optional("ReadUnitsPerSecond", long, ""), shapes.Optional("WriteUnitsPerSecond", long, "")), noEffect),
 	}
 	settingsMembers = append([]shape.Member{
-		optional("DeletionProtectionEnabled", boolean, ""),
-		optional("BillingMode", enum("PROVISIONED", billingOnDemand), noEffect),
-		optional("TableClass", enum("STANDARD", "STANDARD_INFREQUENT_ACCESS"), noEffect),
-		optional("StreamSpecification", structure("StreamSpecification", required("StreamEnabled", boolean, "must be false")), ""),
+		shapes.Optional("DeletionProtectionEnabled", boolean, ""),
+		shapes.Optional("BillingMode", shapes.Enum("PROVISIONED", billingOnDemand), noEffect),
+		shapes.Optional("TableClass", shapes.Enum("STANDARD", "STANDARD_INFREQUENT_ACCESS"), noEffect),
+		shapes.Optional("StreamSpecification", shapes.Structure("StreamSpecification", shapes.Required("StreamEnabled", boolean, "must be false")), ""),
 		encryptionMember,
-		unsupported("GlobalTableSettingsReplicationMode", anyText),
+		shapes.Unsupported("GlobalTableSettingsReplicationMode", anyText),
 	}, throughputMembers...)
 
-	localIndex  = structure("LocalSecondaryIndex", indexNameMember, keySchemaMember, indexProjectionMember)
-	globalIndex = structure("GlobalSecondaryIndex", slices.Concat(localIndex.Members, throughputMembers)...)
+	localIndex  = shapes.Structure("LocalSecondaryIndex", indexNameMember, keySchemaMember, indexProjectionMember)
+	globalIndex = shapes.Structure("GlobalSecondaryIndex", slices.Concat(localIndex.Members, throughputMembers)...)
 )
 
 // indexKind is local or global.

@@ -2,6 +2,7 @@ package dynamodb
 
 import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 )
 
@@ -35,13 +36,9 @@ func (d tableDescription) write(o shape.Out) {
 	o.Bool("DeletionProtectionEnabled", d.Protected)
 	writeSchema(o, d.Key)
 	writeThroughput(o, d.Throughput)
-	o.List("AttributeDefinitions", func(o shape.Out) {
-		for _, a := range definitionsOf(d.Table) {
-			o.Item(func(o shape.Out) {
-				o.Text("AttributeName", a.Name)
-				o.Text("AttributeType", a.Type)
-			})
-		}
+	shapes.WriteList(o, "AttributeDefinitions", definitionsOf(d.Table), func(o shape.Out, a store.Attribute) {
+		o.Text("AttributeName", a.Name)
+		o.Text("AttributeType", a.Type)
 	})
 	if d.OnDemand {
 		o.Struct("BillingModeSummary", func(o shape.Out) { o.Text("BillingMode", billingOnDemand) })
@@ -58,11 +55,7 @@ func (d tableDescription) write(o shape.Out) {
 	}
 	for _, kind := range indexKinds {
 		if indexes := kind.of(d.Table); len(indexes) > 0 {
-			o.List(kind.member, func(o shape.Out) {
-				for _, x := range indexes {
-					o.Item(func(o shape.Out) { d.writeIndex(o, x) })
-				}
-			})
+			shapes.WriteList(o, kind.member, indexes, func(o shape.Out, x *store.Index) { d.writeIndex(o, x) })
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 )
 
@@ -27,8 +28,8 @@ func (s service) destinationOperation(verb, doc, configuration, status string, c
 	name := verb + "KinesisStreamingDestination"
 	return awsapi.Operation{
 		Name: name, Doc: doc, Notes: []string{"the response says `" + status + "`, but the change has already taken effect."},
-		Input: structure(name+"Input", tableMember, required("StreamArn", text(37, 1024), "a stream in the table's account and region"),
-			optional(configuration, structure(configuration, optional(precisionMember, enum(milliseconds, microseconds), "")), "")),
+		Input: shapes.Structure(name+"Input", tableMember, shapes.Required("StreamArn", shapes.Text(37, 1024), "a stream in the table's account and region"),
+			shapes.Optional(configuration, shapes.Structure(configuration, shapes.Optional(precisionMember, shapes.Enum(milliseconds, microseconds), "")), "")),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			streamName, err := nameInARN(c.Caller.Realm, c.Text("StreamArn"), "kinesis", "stream")
@@ -108,7 +109,7 @@ func (s service) describeDestination() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DescribeKinesisStreamingDestination", Doc: "Returns a table's current or last destination.",
 		Notes:  []string{"`DestinationStatusDescription` reports a stream that is missing, was recreated or rejects records, and skipped changes."},
-		Input:  structure("DescribeKinesisStreamingDestinationInput", tableMember),
+		Input:  shapes.Structure("DescribeKinesisStreamingDestinationInput", tableMember),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			t, err := c.describe(ctx)

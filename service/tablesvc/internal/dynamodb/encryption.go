@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -15,10 +16,10 @@ const (
 	maxKeyName    = 2048
 )
 
-var encryptionMember = optional("SSESpecification", structure("SSESpecification",
-	optional("Enabled", boolean, "an existing table must be empty or encrypted; `false` keeps it encrypted, with the default key"),
-	optional("SSEType", enum("AES256", encryptionKMS), "must be `KMS`"),
-	optional("KMSMasterKeyId", anyText, "a key of the key ring")), "")
+var encryptionMember = shapes.Optional("SSESpecification", shapes.Structure("SSESpecification",
+	shapes.Optional("Enabled", boolean, "an existing table must be empty or encrypted; `false` keeps it encrypted, with the default key"),
+	shapes.Optional("SSEType", shapes.Enum("AES256", encryptionKMS), "must be `KMS`"),
+	shapes.Optional("KMSMasterKeyId", anyText, "a key of the key ring")), "")
 
 // setEncryption applies the request's SSESpecification.
 func (c call) setEncryption(ctx context.Context, t *store.Table) error {

@@ -4,26 +4,27 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/expr"
 )
 
 var (
-	comparison       = enum("IN", "NULL", "BETWEEN", "LT", "NOT_CONTAINS", "EQ", "GT", "NOT_NULL", "NE", "LE", "BEGINS_WITH", "GE", "CONTAINS")
-	operandsMember   = optional("AttributeValueList", list(document, nil), "")
-	legacyConditions = mapOf(attributeName, structure("Condition", operandsMember, required("ComparisonOperator", comparison, "")))
+	comparison       = shapes.Enum("IN", "NULL", "BETWEEN", "LT", "NOT_CONTAINS", "EQ", "GT", "NOT_NULL", "NE", "LE", "BEGINS_WITH", "GE", "CONTAINS")
+	operandsMember   = shapes.Optional("AttributeValueList", documents, "")
+	legacyConditions = mapOf(attributeName, shapes.Structure("Condition", operandsMember, shapes.Required("ComparisonOperator", comparison, "")))
 
-	conditionMember  = optional("ConditionExpression", anyText, "")
-	filterMember     = optional("FilterExpression", anyText, "")
-	projectionMember = optional("ProjectionExpression", anyText, "")
-	namesMember      = optional("ExpressionAttributeNames", mapOf(anyText, attributeName), "")
-	valuesMember     = optional("ExpressionAttributeValues", document, "")
-	attributesMember = optional("AttributesToGet", list(attributeName, shape.AtLeast(1)), "legacy form of ProjectionExpression")
-	operatorMember   = optional("ConditionalOperator", enum("AND", "OR"), "joins legacy conditions")
-	expectedMember   = optional("Expected", mapOf(attributeName, structure("ExpectedAttributeValue",
-		optional("Value", document, ""), optional("Exists", boolean, ""), optional("ComparisonOperator", comparison, ""), operandsMember,
+	conditionMember  = shapes.Optional("ConditionExpression", anyText, "")
+	filterMember     = shapes.Optional("FilterExpression", anyText, "")
+	projectionMember = shapes.Optional("ProjectionExpression", anyText, "")
+	namesMember      = shapes.Optional("ExpressionAttributeNames", mapOf(anyText, attributeName), "")
+	valuesMember     = shapes.Optional("ExpressionAttributeValues", document, "")
+	attributesMember = shapes.Optional("AttributesToGet", &shape.Shape{Kind: shape.List, Element: attributeName, Bounds: shape.AtLeast(1)}, "legacy form of ProjectionExpression")
+	operatorMember   = shapes.Optional("ConditionalOperator", shapes.Enum("AND", "OR"), "joins legacy conditions")
+	expectedMember   = shapes.Optional("Expected", mapOf(attributeName, shapes.Structure("ExpectedAttributeValue",
+		shapes.Optional("Value", document, ""), shapes.Optional("Exists", boolean, ""), shapes.Optional("ComparisonOperator", comparison, ""), operandsMember,
 	)), "legacy form of ConditionExpression")
-	updatesMember = optional("AttributeUpdates", mapOf(attributeName, structure("AttributeValueUpdate",
-		optional("Value", document, ""), optional("Action", enum("ADD", "PUT", "DELETE"), ""),
+	updatesMember = shapes.Optional("AttributeUpdates", mapOf(attributeName, shapes.Structure("AttributeValueUpdate",
+		shapes.Optional("Value", document, ""), shapes.Optional("Action", shapes.Enum("ADD", "PUT", "DELETE"), ""),
 	)), "legacy form of UpdateExpression")
 )
 

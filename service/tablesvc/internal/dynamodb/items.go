@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/expr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
@@ -71,7 +72,7 @@ func parseWrite(in shape.Struct, action store.Action) (*store.Write, error) {
 func (s service) getItem() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetItem", Doc: "Returns the item with a primary key.",
-		Input:  structure("GetItemInput", tableMember, keyMember, attributesMember, consistentMember, capacityMember, projectionMember, namesMember),
+		Input:  shapes.Structure("GetItemInput", tableMember, keyMember, attributesMember, consistentMember, capacityMember, projectionMember, namesMember),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource, Unaudited: true,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			key, compiled, err := parseItemRequest(c.Struct, "Key")
@@ -103,7 +104,7 @@ func (s service) putItem() awsapi.Operation {
 func (s service) updateItem() awsapi.Operation {
 	return s.writeOperation("UpdateItem",
 		"Changes attributes of an item. An absent item is created, unless the update has only `REMOVE` and `DELETE` actions.", store.Update,
-		keyMember, optional("UpdateExpression", anyText, ""), updatesMember)
+		keyMember, shapes.Optional("UpdateExpression", anyText, ""), updatesMember)
 }
 
 func (s service) deleteItem() awsapi.Operation {
@@ -113,10 +114,10 @@ func (s service) deleteItem() awsapi.Operation {
 func (s service) writeOperation(name, doc string, action store.Action, own ...shape.Member) awsapi.Operation {
 	members := append(append([]shape.Member{tableMember}, own...),
 		conditionMember, namesMember, valuesMember, expectedMember, operatorMember,
-		optional("ReturnValues", enum("ALL_NEW", "UPDATED_OLD", "ALL_OLD", "NONE", "UPDATED_NEW"), "only UpdateItem takes more than NONE and ALL_OLD"),
+		shapes.Optional("ReturnValues", shapes.Enum("ALL_NEW", "UPDATED_OLD", "ALL_OLD", "NONE", "UPDATED_NEW"), "only UpdateItem takes more than NONE and ALL_OLD"),
 		onFailureMember, capacityMember, collectionsMember)
 	return awsapi.Operation{
-		Name: name, Doc: doc, Input: structure(name+"Input", members...), Resource: tableResource, Unaudited: true,
+		Name: name, Doc: doc, Input: shapes.Structure(name+"Input", members...), Resource: tableResource, Unaudited: true,
 		Errors: []string{awsapi.CodeResourceNotFound, codeConditionFailed, awsapi.CodeThroughputExceeded},
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) { return c.write(ctx, action) }),
 	}

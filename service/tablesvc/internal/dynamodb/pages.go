@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/expr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
@@ -21,11 +22,11 @@ const (
 )
 
 func pageInput(name string, limit *shape.Bounds, own ...shape.Member) *shape.Shape {
-	return structure(name, append([]shape.Member{
-		tableMember, optional("IndexName", plainName, "read this index instead of the table"),
-		optional("Select", enum(selectSpecific, selectCount, selectAll, selectProjected), ""),
-		optional("Limit", integer(limit), "items to examine, at least 1; a page also ends after 1 MB"),
-		optional("ExclusiveStartKey", document, "the previous page's LastEvaluatedKey"),
+	return shapes.Structure(name, append([]shape.Member{
+		tableMember, shapes.Optional("IndexName", plainName, "read this index instead of the table"),
+		shapes.Optional("Select", shapes.Enum(selectSpecific, selectCount, selectAll, selectProjected), ""),
+		shapes.Optional("Limit", &shape.Shape{Kind: shape.Integer, Bounds: limit}, "items to examine, at least 1; a page also ends after 1 MB"),
+		shapes.Optional("ExclusiveStartKey", document, "the previous page's LastEvaluatedKey"),
 		filterMember, projectionMember, namesMember, valuesMember, attributesMember, operatorMember, consistentMember, capacityMember,
 	}, own...)...)
 }
@@ -34,9 +35,9 @@ func (s service) query() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "Query", Doc: "Returns a page of the items with one hash key, ordered by sort key.",
 		Input: pageInput("QueryInput", nil,
-			optional("KeyConditionExpression", anyText, ""), optional("ScanIndexForward", boolean, "false for descending order"),
-			optional("KeyConditions", legacyConditions, "legacy form of KeyConditionExpression"),
-			optional("QueryFilter", legacyConditions, "legacy form of FilterExpression")),
+			shapes.Optional("KeyConditionExpression", anyText, ""), shapes.Optional("ScanIndexForward", boolean, "false for descending order"),
+			shapes.Optional("KeyConditions", legacyConditions, "legacy form of KeyConditionExpression"),
+			shapes.Optional("QueryFilter", legacyConditions, "legacy form of FilterExpression")),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource, Unaudited: true,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			if c.Int("Limit", 1) < 1 {
@@ -58,9 +59,9 @@ func (s service) scan() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "Scan", Doc: "Returns a page of a table or index. Items with the same hash key are adjacent.",
 		Input: pageInput("ScanInput", shape.AtLeast(1),
-			optional("TotalSegments", integer(shape.Between(1, maxSegments)), "parts of a parallel scan"),
-			optional("Segment", integer(shape.Between(0, maxSegments-1)), "the part to read"),
-			optional("ScanFilter", legacyConditions, "legacy form of FilterExpression")),
+			shapes.Optional("TotalSegments", shapes.Integer(1, maxSegments), "parts of a parallel scan"),
+			shapes.Optional("Segment", shapes.Integer(0, maxSegments-1), "the part to read"),
+			shapes.Optional("ScanFilter", legacyConditions, "legacy form of FilterExpression")),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource, Unaudited: true,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			q := store.Query{Segment: c.Int("Segment", 0), Segments: c.Int("TotalSegments", 0)}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -13,8 +14,8 @@ func (s service) updateTimeToLive() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateTimeToLive", Doc: "Enables or disables the deletion of expired items.",
 		Notes: []string{"items are usually deleted within seconds of their time, and the setting can be changed again at once."},
-		Input: structure("UpdateTimeToLiveInput", tableMember, required("TimeToLiveSpecification", structure("TimeToLiveSpecification",
-			required("Enabled", boolean, ""), required("AttributeName", keyName, "a number attribute that holds epoch seconds")), "")),
+		Input: shapes.Structure("UpdateTimeToLiveInput", tableMember, shapes.Required("TimeToLiveSpecification", shapes.Structure("TimeToLiveSpecification",
+			shapes.Required("Enabled", boolean, ""), shapes.Required("AttributeName", keyName, "a number attribute that holds epoch seconds")), "")),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			in := c.Inner("TimeToLiveSpecification")
@@ -47,7 +48,7 @@ func (s service) updateTimeToLive() awsapi.Operation {
 func (s service) describeTimeToLive() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DescribeTimeToLive", Doc: "Returns whether items expire, and by which attribute.",
-		Input:  structure("DescribeTimeToLiveInput", tableMember),
+		Input:  shapes.Structure("DescribeTimeToLiveInput", tableMember),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			t, err := c.describe(ctx)
@@ -70,8 +71,8 @@ func (s service) describeTimeToLive() awsapi.Operation {
 func (s service) updateContinuousBackups() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UpdateContinuousBackups", Doc: "Accepts only a request to disable point-in-time recovery. `runnel backup` includes tables.",
-		Input: structure("UpdateContinuousBackupsInput", tableMember, required("PointInTimeRecoverySpecification",
-			structure("PointInTimeRecoverySpecification", required("PointInTimeRecoveryEnabled", boolean, "must be false")), "")),
+		Input: shapes.Structure("UpdateContinuousBackupsInput", tableMember, shapes.Required("PointInTimeRecoverySpecification",
+			shapes.Structure("PointInTimeRecoverySpecification", shapes.Required("PointInTimeRecoveryEnabled", boolean, "must be false")), "")),
 		Errors: []string{codeTableNotFound}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			reply, err := continuousBackups(ctx, c)
@@ -87,7 +88,7 @@ func (s service) updateContinuousBackups() awsapi.Operation {
 func (s service) describeContinuousBackups() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DescribeContinuousBackups", Doc: "Reports that point-in-time recovery is disabled.",
-		Input:  structure("DescribeContinuousBackupsInput", tableMember),
+		Input:  shapes.Structure("DescribeContinuousBackupsInput", tableMember),
 		Errors: []string{codeTableNotFound}, Resource: tableResource, Handle: s.handle(continuousBackups),
 	}
 }

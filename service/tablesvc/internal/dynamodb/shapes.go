@@ -4,61 +4,32 @@ import (
 	"iter"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
-
-func structure(name string, members ...shape.Member) *shape.Shape {
-	return &shape.Shape{Kind: shape.Structure, Name: name, Members: members}
-}
-
-func required(name string, s *shape.Shape, doc string) shape.Member {
-	return shape.Member{Name: name, Shape: s, Required: true, Doc: doc}
-}
-
-func optional(name string, s *shape.Shape, doc string) shape.Member {
-	return shape.Member{Name: name, Shape: s, Doc: doc}
-}
-
-// unsupported is a top-level parameter that is rejected by name.
-func unsupported(name string, s *shape.Shape) shape.Member {
-	return shape.Member{Name: name, Shape: s, Missing: true, Doc: "not supported"}
-}
-
-func text(low, high int64) *shape.Shape {
-	return &shape.Shape{Kind: shape.String, Bounds: shape.Between(low, high)}
-}
-
-func enum(values ...string) *shape.Shape { return &shape.Shape{Kind: shape.String, Enum: values} }
-
-func integer(bounds *shape.Bounds) *shape.Shape {
-	return &shape.Shape{Kind: shape.Integer, Bounds: bounds}
-}
-
-func list(element *shape.Shape, bounds *shape.Bounds) *shape.Shape {
-	return &shape.Shape{Kind: shape.List, Element: element, Bounds: bounds}
-}
 
 func mapOf(key, element *shape.Shape) *shape.Shape {
 	return &shape.Shape{Kind: shape.Map, Key: key, Element: element}
 }
 
 var (
-	anyText  = &shape.Shape{Kind: shape.String}
-	boolean  = &shape.Shape{Kind: shape.Boolean}
-	document = &shape.Shape{Kind: shape.Document} // an item, key or attribute value; package attr parses it
+	anyText   = &shape.Shape{Kind: shape.String}
+	boolean   = &shape.Shape{Kind: shape.Boolean}
+	document  = &shape.Shape{Kind: shape.Document} // an item, key or attribute value; package attr parses it
+	documents = &shape.Shape{Kind: shape.List, Element: document}
 
 	namePattern   = &shape.Pattern{Text: "[a-zA-Z0-9_.-]+", Match: isName[[]byte], Good: "orders", Bad: "no name"}
-	plainName     = &shape.Shape{Kind: shape.String, Bounds: shape.Between(minNameLength, maxNameLength), Pattern: namePattern}
-	nameOrARN     = text(1, 1024)
-	attributeName = text(0, 65535)
-	keyName       = text(1, 255)
+	plainName     = shapes.Matching(minNameLength, maxNameLength, namePattern)
+	nameOrARN     = shapes.Text(1, 1024)
+	attributeName = shapes.Text(0, 65535)
+	keyName       = shapes.Text(1, 255)
 
-	tableMember       = required("TableName", nameOrARN, "the table's name or ARN")
-	keyMember         = required("Key", document, "the primary key")
-	itemMember        = required("Item", document, "at most 400 KB")
-	consistentMember  = optional("ConsistentRead", boolean, "affects only the reported capacity: every read is consistent")
-	capacityMember    = optional("ReturnConsumedCapacity", enum("INDEXES", "TOTAL", "NONE"), "")
-	collectionsMember = optional("ReturnItemCollectionMetrics", enum("SIZE", "NONE"), "for tables with local indexes")
-	onFailureMember   = optional("ReturnValuesOnConditionCheckFailure", enum("ALL_OLD", "NONE"), "")
+	tableMember       = shapes.Required("TableName", nameOrARN, "the table's name or ARN")
+	keyMember         = shapes.Required("Key", document, "the primary key")
+	itemMember        = shapes.Required("Item", document, "at most 400 KB")
+	consistentMember  = shapes.Optional("ConsistentRead", boolean, "affects only the reported capacity: every read is consistent")
+	capacityMember    = shapes.Optional("ReturnConsumedCapacity", shapes.Enum("INDEXES", "TOTAL", "NONE"), "")
+	collectionsMember = shapes.Optional("ReturnItemCollectionMetrics", shapes.Enum("SIZE", "NONE"), "for tables with local indexes")
+	onFailureMember   = shapes.Optional("ReturnValuesOnConditionCheckFailure", shapes.Enum("ALL_OLD", "NONE"), "")
 )
 
 // member returns a member that the structure's shape need not have.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 )
 
@@ -13,11 +14,11 @@ func (s service) createTable() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "CreateTable", Doc: "Creates a table.",
 		Notes: []string{"the response says `CREATING`, but the table is already active."},
-		Input: structure("CreateTableInput", append([]shape.Member{
-			tableMember, keySchemaMember, required("AttributeDefinitions", attributeDefinitions, "exactly the keys of the table and its indexes"),
-			optional(localIndexes.member, list(localIndex, nil), "at most 5"), optional(globalIndexes.member, list(globalIndex, nil), "at most 20"),
-			optional("Tags", tagList, "needs `dynamodb:TagResource`"),
-			unsupported("ResourcePolicy", anyText), unsupported("GlobalTableSourceArn", anyText), unsupported("VectorIndexes", list(document, nil)),
+		Input: shapes.Structure("CreateTableInput", append([]shape.Member{
+			tableMember, keySchemaMember, shapes.Required("AttributeDefinitions", attributeDefinitions, "exactly the keys of the table and its indexes"),
+			shapes.Optional(localIndexes.member, &shape.Shape{Kind: shape.List, Element: localIndex}, "at most 5"), shapes.Optional(globalIndexes.member, &shape.Shape{Kind: shape.List, Element: globalIndex}, "at most 20"),
+			shapes.Optional("Tags", tagList, "needs `dynamodb:TagResource`"),
+			shapes.Unsupported("ResourcePolicy", anyText), shapes.Unsupported("GlobalTableSourceArn", anyText), shapes.Unsupported("VectorIndexes", documents),
 		}, settingsMembers...)...),
 		Errors: []string{awsapi.CodeResourceInUse, awsapi.CodeLimitExceeded}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
@@ -91,7 +92,7 @@ func (s service) describeTable() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DescribeTable", Doc: "Returns a table's definition and size.",
 		Notes:  []string{"item counts and sizes are exact and current."},
-		Input:  structure("DescribeTableInput", tableMember),
+		Input:  shapes.Structure("DescribeTableInput", tableMember),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			t, sizes, err := c.measure(ctx)
@@ -104,19 +105,19 @@ func (s service) describeTable() awsapi.Operation {
 }
 
 func (s service) updateTable() awsapi.Operation {
-	indexUpdate := structure("GlobalSecondaryIndexUpdate",
-		optional("Create", globalIndex, ""),
-		optional("Update", structure("UpdateGlobalSecondaryIndexAction", append([]shape.Member{indexNameMember}, throughputMembers...)...), ""),
-		optional("Delete", structure("DeleteGlobalSecondaryIndexAction", indexNameMember), ""))
+	indexUpdate := shapes.Structure("GlobalSecondaryIndexUpdate",
+		shapes.Optional("Create", globalIndex, ""),
+		shapes.Optional("Update", shapes.Structure("UpdateGlobalSecondaryIndexAction", append([]shape.Member{indexNameMember}, throughputMembers...)...), ""),
+		shapes.Optional("Delete", shapes.Structure("DeleteGlobalSecondaryIndexAction", indexNameMember), ""))
 	return awsapi.Operation{
 		Name: "UpdateTable", Doc: "Changes a table's settings, or creates or deletes a global index.",
 		Notes: []string{"changes take effect at once, except that a new index is `CREATING` until it holds the existing items."},
-		Input: structure("UpdateTableInput", append([]shape.Member{
-			tableMember, optional("AttributeDefinitions", attributeDefinitions, "the keys of a new index"),
-			optional("GlobalSecondaryIndexUpdates", list(indexUpdate, nil), "at most one may create or delete an index"),
-			unsupported("ReplicaUpdates", list(document, nil)), unsupported("MultiRegionConsistency", anyText),
-			unsupported("GlobalTableWitnessUpdates", list(document, nil)), unsupported("DisassociationProtectionEnabled", boolean),
-			unsupported("VectorIndexUpdates", list(document, nil)),
+		Input: shapes.Structure("UpdateTableInput", append([]shape.Member{
+			tableMember, shapes.Optional("AttributeDefinitions", attributeDefinitions, "the keys of a new index"),
+			shapes.Optional("GlobalSecondaryIndexUpdates", &shape.Shape{Kind: shape.List, Element: indexUpdate}, "at most one may create or delete an index"),
+			shapes.Unsupported("ReplicaUpdates", documents), shapes.Unsupported("MultiRegionConsistency", anyText),
+			shapes.Unsupported("GlobalTableWitnessUpdates", documents), shapes.Unsupported("DisassociationProtectionEnabled", boolean),
+			shapes.Unsupported("VectorIndexUpdates", documents),
 		}, settingsMembers...)...),
 		Errors: []string{awsapi.CodeResourceNotFound, awsapi.CodeLimitExceeded}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
@@ -200,7 +201,7 @@ func (s service) deleteTable() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DeleteTable", Doc: "Deletes a table and its items, unless it has deletion protection.",
 		Notes:  []string{"the response says `DELETING`, but the table is already gone."},
-		Input:  structure("DeleteTableInput", tableMember),
+		Input:  shapes.Structure("DeleteTableInput", tableMember),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			t, sizes, err := c.measure(ctx)
@@ -219,8 +220,8 @@ func (s service) listTables() awsapi.Operation {
 	const maxNames = 100
 	return awsapi.Operation{
 		Name: "ListTables", Doc: "Returns table names in ascending order.",
-		Input: structure("ListTablesInput",
-			optional("ExclusiveStartTableName", plainName, "the previous page's LastEvaluatedTableName"), optional("Limit", integer(shape.Between(1, maxNames)), "")),
+		Input: shapes.Structure("ListTablesInput",
+			shapes.Optional("ExclusiveStartTableName", plainName, "the previous page's LastEvaluatedTableName"), shapes.Optional("Limit", shapes.Integer(1, maxNames), "")),
 		Resource: awsapi.WholeAccount,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			names, more, err := c.session.List(ctx, c.Text("ExclusiveStartTableName"), int(c.Int("Limit", maxNames)))

@@ -2,12 +2,11 @@ package dynamodb
 
 import (
 	"context"
-	"maps"
 	"regexp"
-	"slices"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 )
 
@@ -15,9 +14,9 @@ const maxTags = 50
 
 var (
 	tagText        = regexp.MustCompile(`^[\pL\pM\pN\pZ\s_.:/=+@-]*$`)
-	tagKey         = text(1, 128)
-	tagList        = list(structure("Tag", required("Key", tagKey, ""), required("Value", text(0, 256), "")), nil)
-	resourceMember = required("ResourceArn", text(1, 1283), "the table's ARN")
+	tagKey         = shapes.Text(1, 128)
+	tagList        = &shape.Shape{Kind: shape.List, Element: shapes.Structure("Tag", shapes.Required("Key", tagKey, ""), shapes.Required("Value", shapes.Text(0, 256), ""))}
+	resourceMember = shapes.Required("ResourceArn", shapes.Text(1, 1283), "the table's ARN")
 )
 
 func (c call) addTags(t *store.Table) error {
@@ -38,7 +37,7 @@ func (c call) addTags(t *store.Table) error {
 func (s service) tagResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "TagResource", Doc: "Adds or replaces tags of a table, which can have 50.",
-		Input:  structure("TagResourceInput", resourceMember, required("Tags", tagList, "")),
+		Input:  shapes.Structure("TagResourceInput", resourceMember, shapes.Required("Tags", tagList, "")),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			if c.Len("Tags") == 0 {
@@ -53,7 +52,7 @@ func (s service) tagResource() awsapi.Operation {
 func (s service) untagResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "UntagResource", Doc: "Removes tags from a table.",
-		Input:  structure("UntagResourceInput", resourceMember, required("TagKeys", list(tagKey, nil), "")),
+		Input:  shapes.Structure("UntagResourceInput", resourceMember, shapes.Required("TagKeys", &shape.Shape{Kind: shape.List, Element: tagKey}, "")),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			_, err := c.alter(ctx, func(t *store.Table) error {
@@ -70,20 +69,11 @@ func (s service) untagResource() awsapi.Operation {
 func (s service) listTagsOfResource() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListTagsOfResource", Doc: "Returns all tags of a table in one page.",
-		Input:  structure("ListTagsOfResourceInput", resourceMember, unsupported("NextToken", anyText)),
+		Input:  shapes.Structure("ListTagsOfResourceInput", resourceMember, shapes.Unsupported("NextToken", anyText)),
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			t, err := c.describe(ctx)
-			return func(o shape.Out) {
-				o.List("Tags", func(o shape.Out) {
-					for _, key := range slices.Sorted(maps.Keys(t.Tags)) {
-						o.Item(func(o shape.Out) {
-							o.Text("Key", key)
-							o.Text("Value", t.Tags[key])
-						})
-					}
-				})
-			}, err
+			return func(o shape.Out) { shapes.WriteTags(o, t.Tags) }, err
 		}),
 	}
 }

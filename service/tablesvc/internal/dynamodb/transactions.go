@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/expr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
@@ -20,18 +21,18 @@ import (
 const maxTransactionActions = 100
 
 var (
-	transactWrites = list(structure("TransactWriteItem",
-		transactAction("ConditionCheck", keyMember, required("ConditionExpression", anyText, "")),
+	transactWrites = shapes.List(shapes.Structure("TransactWriteItem",
+		transactAction("ConditionCheck", keyMember, shapes.Required("ConditionExpression", anyText, "")),
 		transactAction("Put", itemMember, conditionMember),
 		transactAction("Delete", keyMember, conditionMember),
-		transactAction("Update", keyMember, required("UpdateExpression", anyText, ""), conditionMember),
-	), shape.Between(1, maxTransactionActions))
+		transactAction("Update", keyMember, shapes.Required("UpdateExpression", anyText, ""), conditionMember),
+	), 1, maxTransactionActions)
 
 	transactActions = map[string]store.Action{"ConditionCheck": store.Check, "Put": store.Put, "Delete": store.Delete, "Update": store.Update}
 )
 
 func transactAction(name string, own ...shape.Member) shape.Member {
-	return optional(name, structure(name, append(own, tableMember, namesMember, valuesMember, onFailureMember)...), "needs `dynamodb:"+name+"Item` on its table")
+	return shapes.Optional(name, shapes.Structure(name, append(own, tableMember, namesMember, valuesMember, onFailureMember)...), "needs `dynamodb:"+name+"Item` on its table")
 }
 
 func transactionError(err error) error {
@@ -45,11 +46,11 @@ func transactionError(err error) error {
 }
 
 func (s service) transactGetItems() awsapi.Operation {
-	get := required("Get", structure("Get", keyMember, tableMember, projectionMember, namesMember), "needs `dynamodb:GetItem` on its table")
+	get := shapes.Required("Get", shapes.Structure("Get", keyMember, tableMember, projectionMember, namesMember), "needs `dynamodb:GetItem` on its table")
 	return awsapi.Operation{
 		Name: "TransactGetItems", Doc: "Returns up to 100 items and 4 MB from one snapshot of several tables.",
-		Input: structure("TransactGetItemsInput",
-			required("TransactItems", list(structure("TransactGetItem", get), shape.Between(1, maxTransactionActions)), ""), capacityMember),
+		Input: shapes.Structure("TransactGetItemsInput",
+			shapes.Required("TransactItems", shapes.List(shapes.Structure("TransactGetItem", get), 1, maxTransactionActions), ""), capacityMember),
 		Errors: []string{awsapi.CodeResourceNotFound, codeCanceled}, AnyCaller: true, Unaudited: true, // see authorizedTable
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			refs, projections, err := c.parseTransactGets(ctx)
@@ -69,11 +70,7 @@ func (s service) transactGetItems() awsapi.Operation {
 				return nil, awsapi.Validation("Transaction payload size cannot exceed 4MB")
 			}
 			return func(o shape.Out) {
-				o.List("Responses", func(o shape.Out) {
-					for _, item := range items {
-						o.Item(func(o shape.Out) { writeItem(o, "Item", item) })
-					}
-				})
+				shapes.WriteList(o, "Responses", items, func(o shape.Out, item attr.Item) { writeItem(o, "Item", item) })
 				used.writeList(o)
 			}, nil
 		}),
@@ -106,8 +103,8 @@ func (s service) transactWriteItems() awsapi.Operation {
 		Name: "TransactWriteItems", Doc: "Applies up to 100 actions and 4 MB to several tables, entirely or not at all.",
 		Notes: []string{"concurrent transactions wait for each other and never fail with `TransactionConflict`. " +
 			"A transaction is limited to 8 MB including its index entries and change records."},
-		Input: structure("TransactWriteItemsInput", required("TransactItems", transactWrites, "one action each"), capacityMember, collectionsMember,
-			optional("ClientRequestToken", text(1, 36), "makes the request idempotent for 10 minutes")),
+		Input: shapes.Structure("TransactWriteItemsInput", shapes.Required("TransactItems", transactWrites, "one action each"), capacityMember, collectionsMember,
+			shapes.Optional("ClientRequestToken", shapes.Text(1, 36), "makes the request idempotent for 10 minutes")),
 		Errors:    []string{awsapi.CodeResourceNotFound, codeCanceled, codeTokenMismatch, awsapi.CodeThroughputExceeded},
 		AnyCaller: true, Unaudited: true, // see authorizedTable
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
@@ -201,16 +198,10 @@ func canceled(reasons []reason) error {
 	}
 	return (&awsapi.Error{Code: codeCanceled}).With(func(o shape.Out) {
 		o.Text("Message", "Transaction cancelled, please refer cancellation reasons for specific reasons ["+strings.Join(codes, ", ")+"]")
-		o.List("CancellationReasons", func(o shape.Out) {
-			for _, r := range reasons {
-				o.Item(func(o shape.Out) {
-					o.Text("Code", r.code)
-					if r.message != "" {
-						o.Text("Message", r.message)
-					}
-					writeItem(o, "Item", r.item)
-				})
-			}
+		shapes.WriteList(o, "CancellationReasons", reasons, func(o shape.Out, r reason) {
+			o.Text("Code", r.code)
+			shapes.WriteText(o, "Message", r.message)
+			writeItem(o, "Item", r.item)
 		})
 	})
 }
