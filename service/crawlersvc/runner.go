@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/crawl"
 	"github.com/runnel-io/runnel/service/internal/jobs"
 )
@@ -28,14 +29,15 @@ type crawlFunc func(context.Context, *crawler.Crawler) (crawler.Result, error)
 type runner struct {
 	store    *crawler.Store
 	log      *slog.Logger
+	logs     logsink.Sink // for the crawlers' owners; may be nil
 	crawl    crawlFunc
 	launcher *jobs.Launcher
 	ended    *prometheus.CounterVec
 }
 
-func newRunner(store *crawler.Store, log *slog.Logger, crawl crawlFunc) *runner {
+func newRunner(store *crawler.Store, log *slog.Logger, logs logsink.Sink, crawl crawlFunc) *runner {
 	r := &runner{
-		store: store, log: log, crawl: crawl,
+		store: store, log: log, logs: logs, crawl: crawl,
 		launcher: jobs.NewLauncher(jobs.LauncherConfig{Runs: "crawls", MaxRunning: maxRunning, MaxAdmitted: maxAdmitted, Lease: crawler.Lease}),
 		ended:    prometheus.NewCounterVec(prometheus.CounterOpts{Name: "runnel_crawls_total", Help: "Crawls that have ended on this node."}, []string{"state"}),
 	}
@@ -112,6 +114,7 @@ func (e *execution) Finish(ctx context.Context, cause error) {
 	}
 	e.ended.WithLabelValues(strings.ToLower(state)).Inc()
 	e.log.Info("a crawl has ended", "crawler", e.id.ARN(), "state", state, "detail", result.Message)
+	logsink.Printf(e.logs, e.id.ARN(), "%s", strings.TrimSpace("Crawl "+e.crawlID+" has ended as "+state+". "+result.Message))
 	if err := crawl.Retry(ctx, func() error { return e.store.Finish(ctx, e.id, e.crawlID, state, result) }); err != nil {
 		e.log.Warn("cannot record the end of a crawl", "crawler", e.id.ARN(), "error", err)
 	}

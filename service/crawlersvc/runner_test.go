@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/stream"
@@ -28,6 +29,7 @@ type cluster struct {
 	mu      sync.Mutex
 	value   []byte
 	version uint32
+	logged  []string
 }
 
 type testNode struct {
@@ -77,7 +79,7 @@ func simulate(t *testing.T, test func(ctx context.Context, c *cluster, a, b *tes
 			var done sync.WaitGroup
 			n := &testNode{cluster: c, shutDown: func() { cancel(); done.Wait() }}
 			n.store, c.nodes[i] = &crawler.Store{Documents: n, Now: time.Now, Strict: true}, n
-			s := &Service{newRunner(n.store, slog.New(slog.DiscardHandler), c.crawl)}
+			s := &Service{newRunner(n.store, slog.New(slog.DiscardHandler), c, c.crawl)}
 			done.Go(func() { c.ok(s.Run(ctx)) })
 			defer n.shutDown()
 		}
@@ -96,6 +98,12 @@ func (c *cluster) crawl(ctx context.Context, _ *crawler.Crawler) (crawler.Result
 	defer c.running.Add(-1)
 	retry.Sleep(ctx, 5*time.Minute)
 	return crawler.Result{Tables: crawler.Changes{Added: 1}}, ctx.Err()
+}
+
+func (c *cluster) Write(e logsink.Entry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.logged = append(c.logged, e.ARN+": "+e.Text)
 }
 
 func (c *cluster) ok(err error) {
@@ -149,7 +157,10 @@ func TestStopFromAnotherNode(t *testing.T) {
 		c.rejected(b.store.Update(ctx, id, crawler.Owner{}, func(*crawler.Definition) error { return nil }), "is running")
 		c.ok(b.store.Stop(ctx, id))
 		c.rejected(b.store.Stop(ctx, id), "already stopping")
-		c.after(2*time.Second, "1 STOPPED")
+		crawl := c.after(2*time.Second, "1 STOPPED").Crawls[0]
+		if got, want := strings.Join(c.logged, "\n"), id.ARN()+": Crawl "+crawl.ID+" has ended as STOPPED."; got != want {
+			c.t.Errorf("the crawler's log is %q, want %q", got, want)
+		}
 	})
 }
 

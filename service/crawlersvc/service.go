@@ -25,7 +25,7 @@ type Service struct{ runner *runner }
 
 // New returns the service, and makes it the runner of the catalog's crawlers.
 func New(env *service.Env, catalog *catalogsvc.Service, buckets *bucketsvc.Service, guard *auth.Guard) *Service {
-	return &Service{newRunner(catalog.Crawlers, env.Logger, func(ctx context.Context, c *crawler.Crawler) (crawler.Result, error) {
+	return &Service{newRunner(catalog.Crawlers, env.Logger, env.Logs, func(ctx context.Context, c *crawler.Crawler) (crawler.Result, error) {
 		o := c.Owner
 		caller := (&auth.Caller{Realm: c.ID().Realm, AccessKeyID: o.AccessKeyID, User: o.User, Source: o.Source, Secure: o.Secure}).AsOwner()
 		authorize := func(action, resource string) error {

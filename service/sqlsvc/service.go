@@ -45,7 +45,7 @@ func New(env *service.Env, cfg Config, delivery *deliverysvc.Service, buckets *b
 	usage := &usageReporter{home: env.Home, record: metrics.ApplicationFlow, reported: map[counterSet]runner.Activity{}}
 	r := runner.New(runner.Config{
 		Source: m.Env, KV: env.KV, Keys: env.Keys, Apps: m.Apps, ClusterID: m.ClusterID, OnEnd: usage.end, Logger: env.Logger.With("part", "sql"),
-		StateLimit: cfg.StateLimit, Plan: env.Memory, OnCall: usage.called,
+		StateLimit: cfg.StateLimit, Plan: env.Memory, OnCall: usage.called, Logs: env.Logs,
 		FormatVersion: func() uint32 { return env.Broker.Cluster().Topology().Version },
 	})
 	return &Service{env: env, manager: m, runner: r, usage: usage}

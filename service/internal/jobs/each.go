@@ -25,7 +25,7 @@ const (
 
 // Job is the work that one version of a resource requires.
 type Job struct {
-	ID        string       // unique among the service's jobs
+	ID        string       // unique among the service's jobs, including those of deleted resources
 	Version   int64        // a change stops the worker, and starts another once it has returned
 	Partition kv.Partition // its owner runs the job
 

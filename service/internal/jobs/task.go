@@ -39,7 +39,8 @@ type Task struct {
 	Wake     <-chan struct{} // if set, ends a pause early
 	Run      func(context.Context) error
 
-	// Logger gets Warning with each error of Run, which is tried again at its next time.
+	// Logger gets Warning with each error of Run, which is tried again at its next time. It may be nil
+	// only if Run never fails.
 	Logger  *slog.Logger
 	Warning string
 }

@@ -22,22 +22,14 @@ const (
 
 // Store keeps applications. It is safe for concurrent use, and its reads are linearizable.
 type Store struct {
-	kv   *kv.Store
 	apps *resource.Collection[Application]
 }
 
 // NewStore returns the applications in a node's key-value store.
-func NewStore(env *service.Env) *Store { return &Store{env.KV, resource.New(env, applications)} }
+func NewStore(env *service.Env) *Store { return &Store{resource.New(env, applications)} }
 
 // Changed returns a channel that is closed after the next write that this node hears of.
 func (s *Store) Changed() <-chan struct{} { return s.apps.Changed() }
-
-// Revision returns a number that rises with every write through any node. It is 0 if no
-// application was ever created.
-func (s *Store) Revision(ctx context.Context) (uint64, error) {
-	item, err := s.kv.Get(ctx, Partition, []byte(applications.Layout.ChangesKey))
-	return item.Revision, err
-}
 
 // Watch calls changed with the applications of all realms after each change, until ctx ends.
 func (s *Store) Watch(ctx context.Context, changed func([]Summary)) {

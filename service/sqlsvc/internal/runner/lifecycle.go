@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -69,6 +70,7 @@ func (g *generation) run(ctx context.Context) error {
 		}
 		g.stopReason = f.Error()
 		g.log.Error("stopping a SQL application", "reason", g.stopReason)
+		logsink.Printf(g.runner.cfg.Logs, g.app.ARN(), "The application is stopping: %s", g.stopReason)
 	}
 	return g.runner.cfg.Apps.Stopped(ctx, g.app, g.stopReason)
 }

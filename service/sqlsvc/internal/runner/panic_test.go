@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 )
@@ -61,9 +62,14 @@ func TestStartFailsAfterRepeatedPanics(t *testing.T) {
 			panics.Add(1)
 			panic("boom")
 		}
+		logged := make(chan logsink.Entry, 10)
+		w.runner.cfg.Logs = logsink.Func(func(e logsink.Entry) { logged <- e })
 		w.start("a", `SELECT STREAM s.k, t.v FROM s_001 s JOIN t ON s.k = t.k`, withTable)
 		if w.wantStopped("a", "internal error: boom"); panics.Load() != maxStartPanics {
 			t.Errorf("it stopped after %d panics", panics.Load())
+		}
+		if e := <-logged; e.ARN != key("a").ARN() || !strings.Contains(e.Text, "is stopping: internal error: boom") {
+			t.Errorf("its log has %+v", e)
 		}
 	})
 }

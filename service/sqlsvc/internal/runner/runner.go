@@ -15,12 +15,10 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -28,13 +26,7 @@ import (
 )
 
 const (
-	// retryInterval is the pause after a failed reload.
-	retryInterval = 250 * time.Millisecond
-	// reloadInterval is how often it looks for changes whose announcement it has missed.
-	reloadInterval = 2 * time.Second
-	// unusedInterval replaces it while other services use the store, but no application was ever created.
-	unusedInterval = 15 * time.Second
-	// settlePause lets a burst of changes cause one reload or announcement.
+	// settlePause is the shortest pause between two looks at a backlog or a session.
 	settlePause = 10 * time.Millisecond
 
 	defaultBacklogBytes = 32 << 20
@@ -47,6 +39,7 @@ type Config struct {
 	Keys      *envelope.Keys // nil if the node has no key ring
 	Apps      *app.Store
 	Logger    *slog.Logger
+	Logs      logsink.Sink  // for the applications' owners; may be nil
 	ClusterID func() string // as in app.Run.Cluster
 	// FormatVersion returns the cluster's format version. It is called only for an encrypted source.
 	FormatVersion func() uint32
@@ -70,15 +63,12 @@ type Runner struct {
 	broker *broker.Broker
 	owner  jobs.Owner
 	budget *budget
-	wake   signal
 
 	mu       sync.Mutex
 	known    []app.Summary
 	sessions map[string]*session // by application ID
 	waiting  map[string]Activity // likewise; see showWaiting
 }
-
-const callWake broker.ServiceCall[cluster.Empty, cluster.Empty] = "sql.wake"
 
 // New returns a Runner and registers its peer calls.
 func New(cfg Config) *Runner {
@@ -87,12 +77,8 @@ func New(cfg Config) *Runner {
 	cfg.BacklogBytes = cmp.Or(cfg.BacklogBytes, defaultBacklogBytes)
 	r := &Runner{
 		cfg: cfg, broker: cfg.Source.Broker, owner: jobs.Owner{KV: cfg.KV, Service: supervise.SQL},
-		budget: newBudget(share), wake: newSignal(), sessions: map[string]*session{}, waiting: map[string]Activity{},
+		budget: newBudget(share), sessions: map[string]*session{}, waiting: map[string]Activity{},
 	}
-	callWake.Handle(r.broker, func(context.Context, cluster.Empty) (cluster.Empty, error) {
-		r.wake.notify()
-		return cluster.Empty{}, nil
-	})
 	callActivity.Handle(r.broker, r.handleActivity)
 	callTail.Handle(r.broker, r.handleTail)
 	return r
@@ -102,75 +88,16 @@ func New(cfg Config) *Runner {
 func (r *Runner) Run(ctx context.Context) { jobs.Each(r.owner, r.watch, r.jobOf)(ctx) }
 
 func (r *Runner) watch(ctx context.Context, update func([]app.Summary)) {
-	changed := r.cfg.Apps.Changed()
-	jobs.Run(ctx, func(ctx context.Context) { r.announce(ctx, changed) }, func(ctx context.Context) { r.follow(ctx, update) })
+	r.cfg.Apps.Watch(ctx, func(all []app.Summary) {
+		r.mu.Lock()
+		r.known = all
+		r.mu.Unlock()
+		update(all)
+	})
 }
 
 func (r *Runner) applications() []app.Summary {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.known
-}
-
-// follow keeps the list of applications current.
-func (r *Runner) follow(ctx context.Context, update func([]app.Summary)) {
-	var seen uint64
-	for woken := false; ctx.Err() == nil; retry.Sleep(ctx, settlePause) {
-		pause := reloadInterval
-		if woken || r.cfg.KV.InUse() {
-			if revision, err := r.reload(ctx, seen); err != nil {
-				pause = retryInterval
-			} else if revision != seen {
-				seen = revision
-				update(r.applications())
-			} else if revision == 0 {
-				pause = unusedInterval
-			}
-		}
-		select {
-		case <-r.wake:
-			woken = true
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
-	}
-}
-
-func (r *Runner) reload(ctx context.Context, seen uint64) (revision uint64, err error) {
-	if revision, err = r.cfg.Apps.Revision(ctx); err != nil || revision == seen {
-		return revision, err
-	}
-	all, err := r.cfg.Apps.All(ctx)
-	if err == nil {
-		r.mu.Lock()
-		r.known = all
-		r.mu.Unlock()
-	}
-	return revision, err
-}
-
-// announce tells all nodes about the changes made through this one.
-func (r *Runner) announce(ctx context.Context, changed <-chan struct{}) {
-	var calls sync.WaitGroup
-	defer calls.Wait()
-	for {
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-		changed = r.cfg.Apps.Changed()
-		r.wake.notify()
-		for _, node := range r.broker.Topology().Nodes {
-			if c := r.broker.Cluster(); c.Standalone() || node.ID == c.NodeID() || node.State == metadata.NodeRemoved {
-				continue
-			}
-			calls.Go(supervise.Func(ctx, func() {
-				ctx, cancel := context.WithTimeout(ctx, cluster.QueryTimeout)
-				defer cancel()
-				_, _ = callWake.At(ctx, r.broker, node.ID, cluster.Empty{}) // the node also polls
-			}))
-		}
-		retry.Sleep(ctx, settlePause)
-	}
 }
