@@ -2,15 +2,12 @@ package catalog
 
 import (
 	"context"
-	"maps"
-	"strings"
-	"unicode"
 
+	"github.com/runnel-io/runnel/internal/domain/tags"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// maxTags is the number of tags that one resource can have.
-const maxTags = 50
+var tagRules = tags.Rules{Check: tags.NoControlCharacters}
 
 // Resource names something that has tags: a database, a registry, or a schema of a registry.
 type Resource struct{ Database, Registry, Schema string }
@@ -70,33 +67,16 @@ func (c *Catalog) Tag(ctx context.Context, of stream.Realm, r Resource, set map[
 		return err
 	}
 	return c.change(ctx, r.document(of), func(now *content) error {
-		tags, err := r.tagsIn(of, now)
-		if err != nil {
-			return err
+		stored, err := r.tagsIn(of, now)
+		if err == nil {
+			*stored, err = tagRules.Apply(*stored, set, remove)
 		}
-		if *tags == nil {
-			*tags = map[string]string{}
-		}
-		for _, key := range remove {
-			delete(*tags, key)
-		}
-		maps.Copy(*tags, set)
-		return checkTagCount(len(*tags))
+		return err
 	})
 }
 
-func checkTags(tags map[string]string) error {
-	for key, value := range tags {
-		if strings.ContainsFunc(key+value, unicode.IsControl) {
-			return stream.Errorf(stream.CodeInvalidArgument, "Tag %.200q has a control character in its key or value; remove it.", key)
-		}
-	}
-	return checkTagCount(len(tags))
-}
-
-func checkTagCount(n int) error {
-	if n > maxTags {
-		return stream.Errorf(stream.CodeInvalidArgument, "The resource would have %d tags; the limit is %d.", n, maxTags)
-	}
-	return nil
+// checkTags checks the tags of a new resource.
+func checkTags(set map[string]string) error {
+	_, err := tagRules.Apply(nil, set, nil)
+	return err
 }

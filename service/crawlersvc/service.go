@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/domain/principal"
 	"github.com/runnel-io/runnel/internal/lib/cron"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
@@ -26,11 +27,10 @@ type Service struct{ runner *runner }
 // New returns the service, and makes it the runner of the catalog's crawlers.
 func New(env *service.Env, catalog *catalogsvc.Service, buckets *bucketsvc.Service, guard *auth.Guard) *Service {
 	return &Service{newRunner(catalog.Crawlers, env.Logger, env.Logs, func(ctx context.Context, c *crawler.Crawler) (crawler.Result, error) {
-		o := c.Owner
-		caller := (&auth.Caller{Realm: c.ID().Realm, AccessKeyID: o.AccessKeyID, User: o.User, Source: o.Source, Secure: o.Secure}).AsOwner()
+		caller := c.Owner.Caller(c.ID().Realm).AsOwner()
 		authorize := func(action, resource string) error {
 			err := guard.Authorize(&caller, action, resource)
-			if err != nil && stream.CodeOf(err) == stream.CodeInternal { // the key was rejected, not the action
+			if principal.IsKeyError(err) {
 				return stream.Errorf(stream.CodeAccessDenied, "The crawler has no valid access key. Call UpdateCrawler to run it with yours.")
 			}
 			return err

@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/domain/principal"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
@@ -58,10 +59,6 @@ func crawlerID(r *awsapi.Request, name string) crawler.ID {
 
 func crawlerARN(member string) func(*awsapi.Request) (string, error) {
 	return func(r *awsapi.Request) (string, error) { return crawlerID(r, r.Text(member)).ARN(), nil }
-}
-
-func ownerOf(r *awsapi.Request) crawler.Owner {
-	return crawler.Owner{AccessKeyID: r.Caller.AccessKeyID, User: r.Caller.User, Source: r.Caller.Source, Secure: r.Caller.Secure}
 }
 
 // crawlerCommand is an operation that changes one crawler and returns nothing.
@@ -118,11 +115,11 @@ func (s service) createCrawler(ctx context.Context, r *awsapi.Request, id crawle
 	if err := takeAll(r.Struct, &in); err != nil {
 		return err
 	}
-	return s.crawlers.Create(ctx, id.Realm, in.Definition, ownerOf(r), in.Tags)
+	return s.crawlers.Create(ctx, id.Realm, in.Definition, principal.Of(&r.Caller), in.Tags)
 }
 
 func (s service) updateCrawler(ctx context.Context, r *awsapi.Request, id crawler.ID) error {
-	return s.crawlers.Update(ctx, id, ownerOf(r), func(d *crawler.Definition) error {
+	return s.crawlers.Update(ctx, id, principal.Of(&r.Caller), func(d *crawler.Definition) error {
 		if r.Has("Targets") {
 			d.Targets.S3Targets = nil // decoding would merge the new targets into the old
 		}

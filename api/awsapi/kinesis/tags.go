@@ -9,7 +9,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
-	"github.com/runnel-io/runnel/internal/domain/tagtext"
+	"github.com/runnel-io/runnel/internal/domain/tags"
 )
 
 // tagErrors are the errors of all operations on tags.
@@ -29,22 +29,22 @@ var (
 // tagsOf reads the Tags of a request, by key. to is what will bear them, for errors.
 func tagsOf(r *awsapi.Request, to string) ([]broker.Tag, error) {
 	items := r.Get("Tags").Items
-	tags := make([]broker.Tag, 0, len(items)/2)
+	list := make([]broker.Tag, 0, len(items)/2)
 	for i := 0; i+1 < len(items); i += 2 {
-		tags = append(tags, broker.Tag{Key: string(items[i].Bytes), Value: string(items[i+1].Bytes)})
+		list = append(list, broker.Tag{Key: string(items[i].Bytes), Value: string(items[i+1].Bytes)})
 	}
 	texts := make([]string, 0, len(items))
-	for _, t := range tags {
+	for _, t := range list {
 		texts = append(texts, t.Key, t.Value)
 	}
-	slices.SortStableFunc(tags, func(a, b broker.Tag) int { return strings.Compare(a.Key, b.Key) })
-	return tags, tagtext.CheckAdded(texts, to)
+	slices.SortStableFunc(list, func(a, b broker.Tag) int { return strings.Compare(a.Key, b.Key) })
+	return list, tags.CheckKinesisAdded(texts, to)
 }
 
 // tagKeysOf reads the TagKeys of a request.
 func tagKeysOf(r *awsapi.Request, from string) ([]string, error) {
 	keys := shapes.Texts(r.Get("TagKeys"))
-	return keys, tagtext.CheckRemoved(keys, from)
+	return keys, tags.CheckKinesisRemoved(keys, from)
 }
 
 // bearer is how errors about tags call a stream.

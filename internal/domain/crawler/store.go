@@ -5,13 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"maps"
 	"net/netip"
-	"strings"
 	"time"
-	"unicode"
 
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/domain/principal"
+	"github.com/runnel-io/runnel/internal/domain/tags"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -19,7 +18,6 @@ const (
 	format      = 1
 	prefix      = "catalog/crawler/"
 	maxCrawlers = 1000 // of an account
-	maxTags     = 50
 )
 
 // ID names a crawler.
@@ -36,10 +34,15 @@ func (id ID) ARN() string {
 func (id ID) document() string { return prefix + id.Account + "/" + id.Region + "/" + id.Name }
 
 // Owner is the caller whose rights a crawler has: the last to have created or updated it.
-type Owner struct {
-	AccessKeyID, User string
-	Source            netip.Addr
-	Secure            bool
+type Owner struct{ principal.Principal }
+
+// MarshalJSON spells the members as the crawler's format does. Decoding ignores their case.
+func (o Owner) MarshalJSON() ([]byte, error) {
+	return json.Marshal(struct {
+		AccessKeyID, User string
+		Source            netip.Addr
+		Secure            bool
+	}(o.Principal))
 }
 
 // Crawler is a stored crawler.
@@ -163,7 +166,7 @@ func (s *Store) write(ctx context.Context, id ID, version uint32, value []byte) 
 }
 
 // Create stores a new crawler.
-func (s *Store) Create(ctx context.Context, of stream.Realm, d Definition, by Owner, tags map[string]string) error {
+func (s *Store) Create(ctx context.Context, of stream.Realm, d Definition, by principal.Principal, tags map[string]string) error {
 	c := &Crawler{Format: format, Account: of.Account, Region: of.Region, CreatedMs: s.Now().UnixMilli()}
 	if err := cmp.Or(s.define(c, d, by), c.tag(tags, nil)); err != nil {
 		return err
@@ -182,7 +185,7 @@ func (s *Store) Create(ctx context.Context, of stream.Realm, d Definition, by Ow
 	return err
 }
 
-func (s *Store) define(c *Crawler, d Definition, by Owner) error {
+func (s *Store) define(c *Crawler, d Definition, by principal.Principal) error {
 	if err := d.complete(); err != nil {
 		return err
 	}
@@ -190,15 +193,15 @@ func (s *Store) define(c *Crawler, d Definition, by Owner) error {
 		return err
 	}
 	if !s.Strict {
-		by = Owner{}
+		by = principal.Principal{}
 	}
-	c.Definition, c.Owner, c.Version, c.UpdatedMs = d, by, c.Version+1, s.Now().UnixMilli()
+	c.Definition, c.Owner, c.Version, c.UpdatedMs = d, Owner{by}, c.Version+1, s.Now().UnixMilli()
 	return nil
 }
 
 // Update edits the definition of an idle crawler. The caller becomes its owner, so that nobody can point
 // another user's rights at other data.
-func (s *Store) Update(ctx context.Context, id ID, by Owner, edit func(*Definition) error) error {
+func (s *Store) Update(ctx context.Context, id ID, by principal.Principal, edit func(*Definition) error) error {
 	return s.change(ctx, id, func(c *Crawler) error {
 		d := c.Definition
 		if err := cmp.Or(c.checkIdle(), edit(&d)); err != nil {
@@ -218,19 +221,14 @@ func (s *Store) Tag(ctx context.Context, id ID, set map[string]string, remove []
 	return s.change(ctx, id, func(c *Crawler) error { return c.tag(set, remove) })
 }
 
-func (c *Crawler) tag(set map[string]string, remove []string) error {
-	tags := map[string]string{}
-	maps.Copy(tags, c.Tags)
-	for _, key := range remove {
-		delete(tags, key)
-	}
-	for key, value := range set {
-		if tags[key] = value; strings.ContainsFunc(key+value, unicode.IsControl) {
-			return invalid("Tag %.200q has a control character in its key or value; remove it.", key)
-		}
-	}
-	if c.Tags = tags; len(tags) > maxTags {
-		return invalid("The crawler would have %d tags; the limit is %d.", len(tags), maxTags)
-	}
-	return nil
+var tagRules = tags.Rules{
+	Check: tags.NoControlCharacters,
+	TooMany: func(n int) error {
+		return invalid("The crawler would have %d tags; the limit is %d.", n, tags.MaxCount)
+	},
+}
+
+func (c *Crawler) tag(set map[string]string, remove []string) (err error) {
+	c.Tags, err = tagRules.Apply(c.Tags, set, remove)
+	return err
 }

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
-	"unicode/utf8"
+
+	"github.com/runnel-io/runnel/internal/domain/tags"
 )
 
 const (
@@ -26,13 +26,13 @@ type taggingRequest struct {
 }
 
 // addTags adds tags to a set that may then have at most limit.
-func addTags(set map[string]string, tags []tag, limit int) error {
+func addTags(set map[string]string, added []tag, limit int) error {
 	seen := map[string]bool{}
-	for _, t := range tags {
+	for _, t := range added {
 		switch {
-		case t.Key == "" || utf8.RuneCountInString(t.Key) > 128 || !isText(t.Key) || strings.HasPrefix(t.Key, "aws:"):
+		case !tags.Fits(t.Key, "") || !isText(t.Key) || tags.IsSystem(t.Key):
 			return badRequest("InvalidTag", "The tag key %.150q is invalid: a key has 1 to 128 printable characters and does not begin with aws:.", t.Key)
-		case utf8.RuneCountInString(t.Value) > 256 || !isText(t.Value):
+		case !tags.Fits(t.Key, t.Value) || !isText(t.Value):
 			return badRequest("InvalidTag", "The value of tag %q is invalid: a value has up to 256 printable characters.", t.Key)
 		case seen[t.Key]:
 			return badRequest("InvalidTag", "Cannot provide multiple tags with the key %q.", t.Key)

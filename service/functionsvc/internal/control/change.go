@@ -8,14 +8,14 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/runnel-io/runnel/internal/domain/tags"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
 
-const (
-	maxEnvironmentBytes = 4 << 10
-	maxTags             = 50
-)
+const maxEnvironmentBytes = 4 << 10
+
+var tagRules = tags.Rules{TooMany: func(n int) error { return between("The number of tags", n, 0, tags.MaxCount) }}
 
 // Change lists what to set. A nil field keeps the current value, or the default of a new function.
 type Change struct {
@@ -26,7 +26,7 @@ type Change struct {
 	TimeoutSeconds, MemoryMiB, ScratchMiB             *int
 
 	Environment map[string]string // replaces all variables
-	Tags        map[string]string // are added; the caller checks their syntax
+	Tags        map[string]string // are added
 	IfRevision  string            // if set, the RevisionID that the function must have
 }
 
@@ -37,7 +37,7 @@ func (c *Change) altersExecution(f *store.Function) bool {
 		c.Environment != nil && (f.EnvironmentLost() || !maps.Equal(c.Environment, f.Environment))
 }
 
-func (c *Change) apply(f *store.Function) {
+func (c *Change) apply(f *store.Function) (err error) {
 	set(&f.Runtime, c.Runtime)
 	set(&f.Handler, c.Handler)
 	set(&f.Description, c.Description)
@@ -49,10 +49,8 @@ func (c *Change) apply(f *store.Function) {
 	if c.Environment != nil {
 		f.Environment = c.Environment
 	}
-	if f.Tags == nil {
-		f.Tags = map[string]string{}
-	}
-	maps.Copy(f.Tags, c.Tags)
+	f.Tags, err = tagRules.Apply(f.Tags, c.Tags, nil)
+	return err
 }
 
 func set[T any](field, value *T) {
@@ -69,7 +67,6 @@ func validate(f *store.Function) error {
 		between("The length of Runtime", len(f.Runtime), 1, 64),
 		between("The length of Handler", len(f.Handler), 0, 128),
 		between("The length of Description", utf8.RuneCountInString(f.Description), 0, 256),
-		between("The number of tags", len(f.Tags), 0, maxTags),
 		validateEnvironment(f.Environment),
 	)
 }

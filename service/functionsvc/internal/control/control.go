@@ -2,7 +2,6 @@
 package control
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"io"
@@ -111,7 +110,9 @@ func (m *Manager) save(ctx context.Context, may Authorize, ref store.Ref, c Chan
 				return nil, err
 			}
 		}
-		c.apply(f)
+		if err := c.apply(f); err != nil {
+			return nil, err
+		}
 		f.RevisionID, f.ModifiedMs = uuid.NewString(), m.now().UnixMilli()
 		if err := validate(f); err != nil || m.Enabled() != nil {
 			return f, err
@@ -194,13 +195,11 @@ func (m *Manager) SetConcurrency(ctx context.Context, ref store.Ref, limit *int)
 	})
 }
 
-// UpdateTags lets edit, which may be called more than once, change a function's tags.
-func (m *Manager) UpdateTags(ctx context.Context, ref store.Ref, edit func(map[string]string) error) error {
-	return m.modify(ctx, ref, func(f *store.Function) (*store.Function, error) {
-		if f.Tags == nil {
-			f.Tags = map[string]string{}
-		}
-		return f, cmp.Or(edit(f.Tags), validate(f))
+// Tag removes some tags of a function and then sets others.
+func (m *Manager) Tag(ctx context.Context, ref store.Ref, set map[string]string, remove []string) error {
+	return m.modify(ctx, ref, func(f *store.Function) (_ *store.Function, err error) {
+		f.Tags, err = tagRules.Apply(f.Tags, set, remove)
+		return f, err
 	})
 }
 

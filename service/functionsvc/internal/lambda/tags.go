@@ -2,7 +2,6 @@ package lambda
 
 import (
 	"context"
-	"maps"
 	"net/http"
 	"regexp"
 
@@ -53,20 +52,13 @@ func taggedResource(r *awsapi.Request) (arn string, function *store.Ref, err err
 }
 
 func (a *API) changeTags(ctx context.Context, r *awsapi.Request, set map[string]string, remove []string) error {
-	edit := func(tags map[string]string) error {
-		maps.Copy(tags, set)
-		for _, key := range remove {
-			delete(tags, key)
-		}
-		return nil
-	}
 	switch arn, function, err := taggedResource(r); {
 	case err != nil:
 		return err
 	case function == nil:
-		return a.Mappings.UpdateTags(ctx, arn, edit)
+		return a.Mappings.Tag(ctx, arn, set, remove)
 	default:
-		return a.Control.UpdateTags(ctx, *function, edit)
+		return a.Control.Tag(ctx, *function, set, remove)
 	}
 }
 

@@ -31,7 +31,8 @@ func (r *Registry) Create(ctx context.Context, caller *auth.Caller, spec Spec) (
 		return nil, invalid("StartingPositionTimestamp must be between 1970 and the present.")
 	}
 	m := &Mapping{UUID: uuid.NewString(), Spec: spec, Version: 1, CreatedMs: nowMs, ModifiedMs: nowMs}
-	if err := cmp.Or(checkTags(m.Tags), r.bind(ctx, caller, m)); err != nil {
+	_, tagErr := tagRules.Apply(nil, m.Tags, nil)
+	if err := cmp.Or(tagErr, r.bind(ctx, caller, m)); err != nil {
 		return nil, err
 	}
 	err := r.createGroup(ctx, m, from)

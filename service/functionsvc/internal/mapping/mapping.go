@@ -6,13 +6,13 @@
 package mapping
 
 import (
-	"net/netip"
 	"regexp"
 	"strconv"
-	"strings"
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/domain/principal"
+	"github.com/runnel-io/runnel/internal/domain/tags"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/filter"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
@@ -67,12 +67,12 @@ type Mapping struct {
 	UUID string `json:"uuid"`
 	Spec
 	// Stream is the full name of the stream, and StreamID the incarnation that Owner chose to read.
-	Stream     string          `json:"stream"`
-	StreamID   stream.StreamID `json:"streamId"`
-	Owner      Owner           `json:"owner"`
-	Version    int             `json:"version"` // counts updates, but not changes of tags
-	CreatedMs  int64           `json:"createdMs"`
-	ModifiedMs int64           `json:"modifiedMs"`
+	Stream     string              `json:"stream"`
+	StreamID   stream.StreamID     `json:"streamId"`
+	Owner      principal.Principal `json:"owner"`   // whose current rights the mapping runs with
+	Version    int                 `json:"version"` // counts updates, but not changes of tags
+	CreatedMs  int64               `json:"createdMs"`
+	ModifiedMs int64               `json:"modifiedMs"`
 	// Cluster is the ID of the cluster in which Owner last saved the mapping. In a restored copy the mapping
 	// is disabled, because its function may write to live systems.
 	Cluster string `json:"cluster"`
@@ -81,14 +81,6 @@ type Mapping struct {
 
 	// restored is set if the mapping is disabled only because it was enabled in another cluster.
 	restored bool
-}
-
-// Owner is the caller whose current rights a mapping runs with.
-type Owner struct {
-	AccessKeyID string     `json:"accessKeyId"`
-	User        string     `json:"user"`
-	Source      netip.Addr `json:"source,omitzero"`
-	Secure      bool       `json:"secure,omitempty"`
 }
 
 var (
@@ -133,10 +125,7 @@ func (m *Mapping) State() string {
 }
 
 // Caller returns the owner as a caller.
-func (m *Mapping) Caller() *auth.Caller {
-	o := m.Owner
-	return &auth.Caller{Realm: m.Function.Realm, AccessKeyID: o.AccessKeyID, User: o.User, Source: o.Source, Secure: o.Secure}
-}
+func (m *Mapping) Caller() *auth.Caller { return m.Owner.Caller(m.Function.Realm) }
 
 func (s *Settings) check() error {
 	for _, n := range []struct {
@@ -161,16 +150,14 @@ func (s *Settings) check() error {
 	return nil
 }
 
-func checkTags(tags map[string]string) error {
-	if len(tags) > 50 {
-		return invalid("An event source mapping can have at most 50 tags.")
-	}
-	for key, value := range tags {
-		if key == "" || len([]rune(key)) > 128 || len([]rune(value)) > 256 || strings.HasPrefix(key, "aws:") {
+var tagRules = tags.Rules{
+	Check: func(key, value string) error {
+		if !tags.Fits(key, value) || tags.IsSystem(key) {
 			return invalid("Invalid tag %.128q: a key has 1 to 128 characters and does not begin with aws:, and a value has at most 256.", key)
 		}
-	}
-	return nil
+		return nil
+	},
+	TooMany: func(int) error { return invalid("An event source mapping can have at most %d tags.", tags.MaxCount) },
 }
 
 func invalid(format string, args ...any) error {

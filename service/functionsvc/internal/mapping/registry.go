@@ -179,8 +179,11 @@ func (r *Registry) Tags(ctx context.Context, arn string) (map[string]string, err
 	return maps.Clone(m.Tags), nil
 }
 
-// UpdateTags lets edit, which may be called more than once, change a mapping's tags.
-func (r *Registry) UpdateTags(ctx context.Context, arn string, edit func(map[string]string) error) error {
-	_, err := r.modify(ctx, arn, func(m *Mapping) error { return cmp.Or(edit(m.Tags), checkTags(m.Tags)) })
+// Tag removes some tags of a mapping and then sets others.
+func (r *Registry) Tag(ctx context.Context, arn string, set map[string]string, remove []string) error {
+	_, err := r.modify(ctx, arn, func(m *Mapping) (err error) {
+		m.Tags, err = tagRules.Apply(m.Tags, set, remove)
+		return err
+	})
 	return err
 }

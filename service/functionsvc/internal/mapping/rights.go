@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/domain/principal"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -28,7 +29,7 @@ func (r *Registry) bind(ctx context.Context, caller *auth.Caller, m *Mapping) er
 	case m.Function.Realm != caller.Realm:
 		return invalid("The function must be in the account and region of the request.")
 	}
-	m.Owner = Owner{caller.AccessKeyID, caller.User, caller.Source, caller.Secure}
+	m.Owner = principal.Of(caller)
 	m.Cluster = r.clusterID()
 	if err := cmp.Or(m.check(), r.checkRights(m)); err != nil {
 		return err
@@ -71,7 +72,7 @@ func (r *Registry) checkConsumer(m *Mapping) error {
 
 func (r *Registry) checkRights(m *Mapping) error {
 	owner := m.Caller()
-	if err := r.cfg.Guard.Good(owner); err != nil && stream.CodeOf(err) == stream.CodeInternal {
+	if principal.IsKeyError(r.cfg.Guard.Good(owner)) {
 		return stream.Errorf(stream.CodeAccessDenied, "The mapping has no valid access key. Call UpdateEventSourceMapping to run it with yours.")
 	}
 	read := "kinesis:GetRecords"

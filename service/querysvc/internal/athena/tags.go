@@ -45,31 +45,25 @@ func (a *api) tagOperations() []awsapi.Operation {
 	}}
 }
 
-func addTags(r *awsapi.Request, g *workgroup.WorkGroup) {
-	if g.Tags == nil {
-		g.Tags = map[string]string{}
-	}
+func addTags(r *awsapi.Request, g *workgroup.WorkGroup) error {
+	set := map[string]string{}
 	for _, tag := range r.List("Tags") {
-		g.Tags[tag.Text("Key")] = tag.Text("Value")
+		set[tag.Text("Key")] = tag.Text("Value")
 	}
+	return g.Tag(set, nil)
 }
 
-func removeTags(r *awsapi.Request, g *workgroup.WorkGroup) {
-	for _, key := range texts(r.Get("TagKeys")) {
-		delete(g.Tags, key)
-	}
+func removeTags(r *awsapi.Request, g *workgroup.WorkGroup) error {
+	return g.Tag(nil, texts(r.Get("TagKeys")))
 }
 
-func (a *api) changeTags(change func(*awsapi.Request, *workgroup.WorkGroup)) func(context.Context, *awsapi.Request) (shape.Reply, error) {
+func (a *api) changeTags(change func(*awsapi.Request, *workgroup.WorkGroup) error) func(context.Context, *awsapi.Request) (shape.Reply, error) {
 	return func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 		name, err := taggedGroup(r)
 		if err != nil {
 			return nil, err
 		}
-		_, err = a.groups.Update(ctx, r.Caller.Realm, name, func(g *workgroup.WorkGroup) error {
-			change(r, g)
-			return nil
-		})
+		_, err = a.groups.Update(ctx, r.Caller.Realm, name, func(g *workgroup.WorkGroup) error { return change(r, g) })
 		return empty, err
 	}
 }

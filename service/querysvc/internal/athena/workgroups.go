@@ -109,7 +109,10 @@ func (a *api) createWorkGroup(ctx context.Context, r *awsapi.Request) (shape.Rep
 	if g.Name == "." || g.Name == ".." {
 		return nil, invalid("A workgroup cannot be named %q, because no URL path could name it.", g.Name)
 	}
-	if addTags(r, g); len(g.Tags) > 0 {
+	if err := addTags(r, g); err != nil {
+		return nil, err
+	}
+	if len(g.Tags) > 0 {
 		if err := r.Authorize("athena:TagResource", workgroup.ARN(r.Caller.Realm, g.Name)); err != nil {
 			return nil, err
 		}

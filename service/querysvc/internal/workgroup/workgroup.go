@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/domain/tags"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
@@ -21,7 +22,6 @@ const Primary = "primary"
 
 const (
 	maxWorkGroups = 1000 // in an account and region, beside Primary
-	maxTags       = 50
 	maxSaved      = 1000 // named queries, and prepared statements, in a workgroup
 )
 
@@ -67,10 +67,18 @@ func (g *WorkGroup) Location(requested string) string {
 	return requested
 }
 
+var tagRules = tags.Rules{TooMany: func(int) error {
+	return stream.Errorf(stream.CodeInvalidArgument, "A workgroup can have at most %d tags.", tags.MaxCount)
+}}
+
+// Tag removes some tags and then sets others.
+func (g *WorkGroup) Tag(set map[string]string, remove []string) (err error) {
+	g.Tags, err = tagRules.Apply(g.Tags, set, remove)
+	return err
+}
+
 func (g *WorkGroup) check() error {
 	switch {
-	case len(g.Tags) > maxTags:
-		return stream.Errorf(stream.CodeInvalidArgument, "A workgroup can have at most %d tags.", maxTags)
 	case g.ManagedResults && g.OutputLocation != "":
 		return stream.Errorf(stream.CodeInvalidArgument, "A workgroup cannot have both managed query results and an OutputLocation.")
 	case max(g.NamedQueries, g.Statements) > maxSaved:

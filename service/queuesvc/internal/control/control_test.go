@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/tags"
 	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 	"github.com/runnel-io/runnel/stream"
@@ -110,7 +111,7 @@ func TestInvalidSpecs(t *testing.T) {
 			{Ref: jobsRef, Settings: Settings{VisibilitySeconds: new(MaxVisibilitySeconds + 1)}},
 			{Ref: jobsRef, Settings: Settings{MaxReceiveCount: new(MaxReceiveCount + 1)}},
 			{Ref: jobsRef, Tags: map[string]string{"": "v"}},
-			{Ref: jobsRef, Tags: map[string]string{"k": strings.Repeat("v", maxTagValueLength+1)}},
+			{Ref: jobsRef, Tags: map[string]string{"k": strings.Repeat("v", tags.MaxValueLength+1)}},
 		} {
 			spec.Stream = "s"
 			_, err := m.Create(t.Context(), spec, allowAll)

@@ -4,15 +4,11 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/tagtext"
+	"github.com/runnel-io/runnel/internal/domain/tags"
 	"github.com/runnel-io/runnel/stream"
 )
-
-const maxTagKeyLength, maxTagValueLength = 128, 256
 
 // Labels gives access to the tags and the resource policy of one queue.
 type Labels struct {
@@ -73,22 +69,17 @@ func (l Labels) modify(ctx context.Context, change func(*Queue) error) error {
 }
 
 // changeTags replaces q.Tags with a new map, because copies of q share the old one.
-func (q *Queue) changeTags(set map[string]string, remove []string) error {
-	tags := map[string]string{}
-	maps.Copy(tags, q.Tags)
-	for _, key := range remove {
-		delete(tags, key)
-	}
-	var texts []string
-	for key, value := range set {
-		if key == "" || utf8.RuneCountInString(key) > maxTagKeyLength || utf8.RuneCountInString(value) > maxTagValueLength {
-			return stream.Errorf(stream.CodeValidation, "a tag needs a key of 1 to %d characters and a value of at most %d", maxTagKeyLength, maxTagValueLength)
-		}
-		if tags[key] = value; len(tags) > metadata.MaxTags {
-			return q.errorf(stream.CodeInvalidArgument, "cannot have more than %d tags.", metadata.MaxTags)
-		}
-		texts = append(texts, key, value)
-	}
-	q.Tags = tags
-	return tagtext.CheckAdded(texts, "queue "+q.Name+" under account "+q.Realm.Account)
+func (q *Queue) changeTags(set map[string]string, remove []string) (err error) {
+	q.Tags, err = tags.Rules{
+		Check: func(key, value string) error {
+			if !tags.Fits(key, value) {
+				return stream.Errorf(stream.CodeValidation, "a tag needs a key of 1 to %d characters and a value of at most %d", tags.MaxKeyLength, tags.MaxValueLength)
+			}
+			return tags.CheckKinesisAdded([]string{key, value}, "queue "+q.Name+" under account "+q.Realm.Account)
+		},
+		TooMany: func(int) error {
+			return q.errorf(stream.CodeInvalidArgument, "cannot have more than %d tags.", tags.MaxCount)
+		},
+	}.Apply(q.Tags, set, remove)
+	return err
 }

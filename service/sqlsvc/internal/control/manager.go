@@ -7,6 +7,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -35,7 +36,8 @@ type Manager struct {
 
 // Create stores a new application in state READY. As on AWS, the code is not checked yet.
 func (m *Manager) Create(ctx context.Context, may Authorize, k app.Key, d app.Definition, tags map[string]string) (*app.Application, error) {
-	if err := CheckName(k.Name); err != nil {
+	tags, err := tagRules.Apply(nil, tags, nil)
+	if err := cmp.Or(CheckName(k.Name), err); err != nil {
 		return nil, err
 	}
 	now := m.Now().UnixMilli()
@@ -85,7 +87,7 @@ func (m *Manager) Update(ctx context.Context, may Authorize, k app.Key, version 
 
 // admit validates and authorizes a new version, and assigns IDs to its new parts.
 func (m *Manager) admit(ctx context.Context, may Authorize, a *app.Application) error {
-	if err := checkTags(a.Tags); err != nil {
+	if err := tagRules.CheckCount(a.Tags); err != nil {
 		return err
 	}
 	if err := m.Validate(a.Realm, &a.Definition); err != nil {

@@ -7,10 +7,9 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/internal/domain/tags"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 )
-
-const maxTags = 50
 
 var (
 	tagText        = regexp.MustCompile(`^[\pL\pM\pN\pZ\s_.:/=+@-]*$`)
@@ -19,19 +18,26 @@ var (
 	resourceMember = shapes.Required("ResourceArn", shapes.Text(1, 1283), "the table's ARN")
 )
 
-func (c call) addTags(t *store.Table) error {
+var tagRules = tags.Rules{
+	Check: func(key, value string) error {
+		switch {
+		case !tagText.MatchString(key + value):
+			return invalidParameter("The key and value of tag %q may contain only letters, digits, spaces and _.:/=+-@", key)
+		case tags.IsSystem(key):
+			return invalidParameter("Tag keys that begin with aws: are reserved")
+		}
+		return nil
+	},
+	TooMany: func(int) error { return invalidParameter("A table can have at most %d tags", tags.MaxCount) },
+}
+
+func (c call) addTags(t *store.Table) (err error) {
+	set := map[string]string{}
 	for _, tag := range c.List("Tags") {
-		if !tagText.MatchString(tag.Text("Key") + tag.Text("Value")) {
-			return invalidParameter("The key and value of tag %q may contain only letters, digits, spaces and _.:/=+-@", tag.Text("Key"))
-		}
-		if t.Tags == nil {
-			t.Tags = map[string]string{}
-		}
-		if t.Tags[tag.Text("Key")] = tag.Text("Value"); len(t.Tags) > maxTags {
-			return invalidParameter("A table can have at most %d tags", maxTags)
-		}
+		set[tag.Text("Key")] = tag.Text("Value")
 	}
-	return nil
+	t.Tags, err = tagRules.Apply(t.Tags, set, nil)
+	return err
 }
 
 func (s service) tagResource() awsapi.Operation {

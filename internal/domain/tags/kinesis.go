@@ -1,5 +1,4 @@
-// Package tagtext checks the characters in the tags of Kinesis resources, with AWS's error messages.
-package tagtext
+package tags
 
 import (
 	"strings"
@@ -11,12 +10,12 @@ import (
 var errCharacters = stream.Errorf(stream.CodeInvalidArgument, "Some tags contain invalid characters. Valid characters: "+
 	"Unicode letters, digits, white space, _ . / = + - %% @.")
 
-// CheckAdded checks tags that are being added. texts holds keys and values alternately, and
-// resource describes their resource in errors.
-func CheckAdded(texts []string, resource string) error {
+// CheckKinesisAdded checks the characters of tags that are being added to a Kinesis resource, with AWS's
+// errors. texts holds keys and values alternately, and resource describes their resource in errors.
+func CheckKinesisAdded(texts []string, resource string) error {
 	for i, text := range texts {
-		if i%2 == 0 && strings.HasPrefix(strings.ToLower(text), "aws:") {
-			return stream.Errorf(stream.CodeInvalidArgument, "Tag keys that begin with aws: are reserved.")
+		if i%2 == 0 && IsSystem(text) {
+			return ErrReserved
 		}
 		// Not in check: a stored tag with a line feed or tab must stay removable.
 		if strings.ContainsFunc(text, unicode.IsControl) {
@@ -26,8 +25,8 @@ func CheckAdded(texts []string, resource string) error {
 	return check(texts, "add tags to "+resource)
 }
 
-// CheckRemoved checks the keys of tags that are being removed.
-func CheckRemoved(keys []string, resource string) error {
+// CheckKinesisRemoved checks the keys of tags that are being removed from a Kinesis resource.
+func CheckKinesisRemoved(keys []string, resource string) error {
 	return check(keys, "remove tags from "+resource)
 }
 
