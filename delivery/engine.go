@@ -176,7 +176,7 @@ func (e *Engine) follow(ctx context.Context, running *sync.WaitGroup, streams []
 		if p := e.pipelines[s.ID]; p != nil {
 			p.stream.Store(s)
 			if e.cfg.Paused(s.ID) != p.pausedFor() {
-				p.hurry()
+				p.member.Hurry()
 			}
 			continue
 		}
@@ -185,7 +185,7 @@ func (e *Engine) follow(ctx context.Context, running *sync.WaitGroup, streams []
 		p.stop = cancel
 		e.pipelines[s.ID] = p
 		running.Add(1)
-		supervise.Go(ctx, func() { p.run(ctx, 0, running.Done) })
+		supervise.Go(ctx, func() { p.run(ctx, running.Done) })
 	}
 	for id, p := range e.pipelines {
 		if !there[id] {

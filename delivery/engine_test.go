@@ -374,10 +374,11 @@ func TestLargeRecordAmongSmall(t *testing.T) {
 func TestGiveBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPipeline(New(Config{}), &Stream{})
+		p.member.Renew(t.Context(), time.Now())
 		for i := range 10 {
 			ctx, cancel := context.WithCancel(t.Context())
 			w := &worker{stop: cancel, done: make(chan struct{})}
-			p.workers[stream.ShardName(uint32(i))] = w
+			p.member.Start(stream.ShardName(uint32(i)), client.HeldLease{}, func() *worker { return w })
 			go func() {
 				defer close(w.done)
 				<-ctx.Done()

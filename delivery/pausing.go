@@ -70,7 +70,7 @@ func (e *Engine) AwaitPause(ctx context.Context, id uint64) error {
 		return nil // a new pipeline checks for a pause first
 	}
 	for p.pausedFor() == "" && e.cfg.Paused(id) != "" {
-		p.hurry()
+		p.member.Hurry()
 		if err := retry.Wait(ctx, stoppedPoll); err != nil {
 			return err
 		}

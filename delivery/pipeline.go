@@ -12,7 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/domain/groupmember"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -22,12 +22,10 @@ type pipeline struct {
 	engine *Engine
 	stream atomic.Pointer[Stream]
 	stop   context.CancelFunc
-	ring   atomic.Pointer[context.CancelFunc] // ends the wait for the next beat
-	source stream.StreamID                    // that the leases of the workers are of; beats own it
-	expiry *time.Timer                        // stops the workers when the session ends; beats own it
+	member groupmember.Member[client.HeldLease, *worker]
+	source stream.StreamID // that the leases of the workers are of; beats own it
 
 	mu      sync.Mutex
-	workers map[string]*worker // by shard
 	counts  counts
 	routes  map[int]*Route                       // by version
 	misses  map[string]miss                      // by shard
@@ -36,8 +34,9 @@ type pipeline struct {
 }
 
 func newPipeline(e *Engine, s *Stream) *pipeline {
-	p := &pipeline{engine: e, workers: make(map[string]*worker), routes: make(map[int]*Route)}
+	p := &pipeline{engine: e, routes: make(map[int]*Route)}
 	p.stream.Store(s)
+	p.member.Session, p.member.Beat, p.member.Retry, p.member.Expire = session, p.beat, p.retry, p.stopWriting
 	return p
 }
 
@@ -48,46 +47,22 @@ const (
 	farewell = 2 * time.Second
 )
 
-// run beats once and has itself called for the next beat, so that there is no goroutine in between.
-// When ctx has ended it leaves the group, and calls done.
-func (p *pipeline) run(ctx context.Context, failures int, done func()) {
-	if ctx.Err() != nil {
+// run begins the beats. When ctx has ended it leaves the group, and calls done.
+func (p *pipeline) run(ctx context.Context, done func()) {
+	p.member.Run(ctx, func() {
 		defer done()
 		p.leave(ctx)
-		return
-	}
-	due, ring := context.WithCancel(ctx)
-	p.ring.Store(&ring) // before the beat: it sees the workers that have ended until now
-	next := session
-	defer func() { // also after a panic, or done would never be called
-		timer := time.AfterFunc(next, supervise.Func(ctx, ring))
-		context.AfterFunc(due, supervise.Func(ctx, func() {
-			timer.Stop()
-			p.run(ctx, failures, done)
-		}))
-	}()
-	err := supervise.Call(ctx, func() (err error) {
-		next, err = p.beat(ctx)
-		return err
 	})
-	if err != nil {
-		failures++
-		next = pause(failures)
-		if stream.CodeOf(err).Retryable() {
-			next = min(next, session/3) // the workers stop if the session expires
-		}
-		p.failed(ctx, "cannot get shard leases for a delivery stream", err)
-	} else {
-		failures = 0
-	}
-	next = p.sooner(next)
 }
 
-// hurry has the next beat come at once.
-func (p *pipeline) hurry() {
-	if ring := p.ring.Load(); ring != nil { // else the first beat has not begun
-		(*ring)()
+// retry reports a failed beat, and returns the time until the next.
+func (p *pipeline) retry(ctx context.Context, failures int, err error) time.Duration {
+	next := pause(failures)
+	if stream.CodeOf(err).Retryable() {
+		next = min(next, session/3) // the workers stop if the session expires
 	}
+	p.failed(ctx, "cannot get shard leases for a delivery stream", err)
+	return p.sooner(next)
 }
 
 // sooner shortens a time by up to an eighth, for each delivery stream by another share: those that
@@ -100,27 +75,27 @@ func (p *pipeline) sooner(d time.Duration) time.Duration {
 // beat tells the group what this node works on, and does what it answers.
 func (p *pipeline) beat(ctx context.Context) (next time.Duration, err error) {
 	if p.checkPause(ctx) {
-		return pausedPoll, nil
+		return p.sooner(pausedPoll), nil
 	}
 	s := p.stream.Load()
 	if now := p.incarnation(); now != p.source {
 		p.giveBack(nil) // epochs begin anew with a stream: they do not tell that positions are of another
 		p.source = now
 	}
-	held, sent := p.held(), time.Now()
+	held, sent := p.member.Held(), time.Now()
 	leases, err := p.engine.cfg.Source.Heartbeat(ctx, s.From, client.Heartbeat{
 		Group: s.group(), Member: p.engine.cfg.Node, Label: p.engine.cfg.Node, Held: held, Session: session, Start: s.Start,
 	})
 	if err != nil {
 		return 0, err
 	}
-	p.renewSession(ctx, sent)
+	p.member.Renew(ctx, sent)
 	if p.incarnation() != p.source {
 		return 0, nil // the leases may be of either
 	}
-	leased := make(map[string]client.Lease, len(leases.Leases))
+	leased := make(map[string]client.HeldLease, len(leases.Leases))
 	for _, l := range leases.Leases {
-		leased[l.Shard] = l
+		leased[l.Shard] = l.HeldLease
 	}
 	if p.giveBack(leased) {
 		return 0, nil // tell at once, others wait for it
@@ -131,16 +106,16 @@ func (p *pipeline) beat(ctx context.Context) (next time.Duration, err error) {
 			return 0, fmt.Errorf("check for a pause: %w", err)
 		}
 		if p.checkPause(ctx) {
-			return pausedPoll, nil
+			return p.sooner(pausedPoll), nil
 		}
 	}
 	if time.Since(sent) >= session {
 		return 0, nil // the leases may have expired
 	}
-	for shard, l := range leased {
-		p.begin(ctx, shard, l)
+	for _, l := range leases.Leases {
+		p.member.Start(l.Shard, l.HeldLease, func() *worker { return p.begin(ctx, l) })
 	}
-	return max(leases.Next, 100*time.Millisecond), nil
+	return p.sooner(max(leases.Next, 100*time.Millisecond)), nil
 }
 
 // incarnation is the stream that bears the name of the source now.
@@ -148,37 +123,14 @@ func (p *pipeline) incarnation() stream.StreamID {
 	return p.engine.cfg.Incarnation(p.stream.Load().From)
 }
 
-// held are the leases that are still worked on.
-func (p *pipeline) held() (held []client.HeldLease) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for shard, w := range p.workers {
-		select {
-		case <-w.done:
-			delete(p.workers, shard)
-		default:
-			held = append(held, w.lease.HeldLease)
-		}
-	}
-	return held
-}
-
 // giveBack ends the workers whose leases are no more, and tells whether there were any that
 // are not leased anew.
-func (p *pipeline) giveBack(leased map[string]client.Lease) (gone bool) {
-	var ending []*worker
-	p.mu.Lock()
-	for shard, w := range p.workers {
-		l, ok := leased[shard]
-		if ok && l.Epoch == w.lease.Epoch {
-			continue
-		}
-		gone = gone || !ok
-		ending = append(ending, w)
-		delete(p.workers, shard)
-	}
-	p.mu.Unlock()
-	for _, w := range ending { // all at once: each may take a while
+func (p *pipeline) giveBack(leased map[string]client.HeldLease) (gone bool) {
+	ending := p.member.Revoked(leased)
+	for shard, w := range ending { // all at once: each may take a while
+		_, anew := leased[shard]
+		gone = gone || !anew
+		p.member.Forget(shard)
 		w.stop()
 	}
 	for _, w := range ending {
@@ -187,20 +139,28 @@ func (p *pipeline) giveBack(leased map[string]client.Lease) (gone bool) {
 	return gone
 }
 
-func (p *pipeline) begin(ctx context.Context, shard string, l client.Lease) {
-	p.mu.Lock()
-	if p.workers[shard] != nil {
-		p.mu.Unlock()
-		return
+// stopWriting cancels the workers and the retries of dead-lettered records without waiting for them. A later
+// heartbeat returns the leases. It runs when the session expires: a node that is cut off would otherwise keep
+// retrying a batch whose shard has moved, or whose delivery stream has been paused.
+func (p *pipeline) stopWriting() {
+	for _, w := range p.member.Workers() {
+		w.stop()
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, cancel := range p.retries {
+		cancel()
+	}
+}
+
+func (p *pipeline) begin(ctx context.Context, l client.Lease) *worker {
 	w := &worker{p: p, lease: l, source: p.source, from: l.From, done: make(chan struct{})}
 	ctx, w.stop = context.WithCancel(ctx)
-	p.workers[shard] = w
-	p.mu.Unlock()
 	w.step(ctx, func() bool {
 		w.start(ctx)
 		return true
 	})
+	return w
 }
 
 // miss is how often a shard was found to be gone, and when last.
@@ -227,7 +187,7 @@ func (p *pipeline) missed(shard string) (times int) {
 // leave ends all workers and gives their shards to others.
 func (p *pipeline) leave(ctx context.Context) {
 	p.giveBack(nil)
-	p.endSession()
+	p.member.EndSession()
 	p.closeAllRoutes()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewell)
 	defer cancel()

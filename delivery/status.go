@@ -92,17 +92,17 @@ type counts struct {
 }
 
 func (p *pipeline) status() Status {
-	s := p.stream.Load()
+	s, workers := p.stream.Load(), p.member.Workers() // before p.mu, which a starting worker may take
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	out := Status{
-		ID: s.ID, Stream: s.Name, Version: s.Version, Shards: len(p.workers),
+		ID: s.ID, Stream: s.Name, Version: s.Version, Shards: len(workers),
 		Records: p.counts.records, Bytes: p.counts.bytes, Batches: p.counts.batches, Attempts: p.counts.attempts, Gaps: p.counts.gaps,
 		LastSuccess: p.counts.lastSuccess, LastError: p.counts.lastError, LastFailure: p.counts.lastFailure,
 		Failed: maps.Clone(p.counts.failed), Samples: slices.Clone(p.counts.samples), To: s.Definition.Word(),
 		Flows: p.counts.flows.of(s.Definition, s.Packed), Paused: p.paused,
 	}
-	for _, w := range p.workers {
+	for _, w := range workers {
 		out.Failing = out.Failing || w.broken.Load() >= failingAfter
 		if ms := w.oldestMs.Load(); ms != 0 && (out.Oldest.IsZero() || ms < out.Oldest.UnixMilli()) {
 			out.Oldest = time.UnixMilli(ms)

@@ -66,7 +66,17 @@ func (w *worker) step(ctx context.Context, f func() (scheduled bool)) {
 func (w *worker) end() {
 	w.stop()
 	close(w.done)
-	w.p.hurry()
+	w.p.member.Hurry()
+}
+
+// Ended implements groupmember.Worker.
+func (w *worker) Ended() bool {
+	select {
+	case <-w.done:
+		return true
+	default:
+		return false
+	}
 }
 
 // work delivers until the shard is idle, which it tells, or the worker is to end. What fails is

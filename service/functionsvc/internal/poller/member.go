@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/groupmember"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/filter"
@@ -45,22 +45,23 @@ type member struct {
 	// changes of the function with each heartbeat.
 	identityARN atomic.Pointer[string]
 
-	beatNow, progressed signal
-	runnable, joined    bool
-	// expiry cancels the invocations when the coordinator may give their shards to another node.
-	expiry *time.Timer
+	group            groupmember.Member[broker.HeldLease, *shard]
+	progressed       signal
+	runnable, joined bool
 
 	saving     chan struct{} // a lock that keeps checkpoints in order
-	shardsMu   sync.Mutex
-	shards     map[uint32]*shard
-	lastWarned sync.Map // Unix seconds by message
+	lastWarned sync.Map      // Unix seconds by message
 }
 
 func newMember(p *Poller, t *task) (m *member, err error) {
 	m = &member{
-		Poller: p, def: t.def, counters: t.counters, shards: map[uint32]*shard{},
-		log:     p.env.Logger.With("mapping", t.def.UUID, "function", t.def.Function.Name, "stream", t.def.Stream),
-		beatNow: make(signal, 1), progressed: make(signal, 1), saving: make(chan struct{}, 1),
+		Poller: p, def: t.def, counters: t.counters,
+		log:        p.env.Logger.With("mapping", t.def.UUID, "function", t.def.Function.Name, "stream", t.def.Stream),
+		progressed: make(signal, 1), saving: make(chan struct{}, 1),
+	}
+	m.group.Session, m.group.Expire = session, func() { m.drain(0) }
+	m.group.Retry = func(_ context.Context, failures int, _ error) time.Duration {
+		return min(backoff(failures), time.Second)
 	}
 	if len(t.def.Filters) > 0 {
 		m.filter, err = filter.Compile(t.def.Filters)
@@ -75,39 +76,45 @@ func (m *member) run(node, current context.Context) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(node))
 	defer cancel()
 	saver.Go(supervise.Func(ctx, func() { m.saveRegularly(ctx) }))
-	m.expiry = time.AfterFunc(session, supervise.Func(ctx, func() { m.drain(0) }))
-	defer m.expiry.Stop()
-	defer context.AfterFunc(current, supervise.Func(ctx, m.beatNow.notify))()
+	defer context.AfterFunc(current, supervise.Func(ctx, m.group.Hurry))()
 	defer context.AfterFunc(node, supervise.Func(ctx, func() {
 		m.drain(shutdownGrace)
 		retry.Sleep(ctx, shutdownTimeout)
 		cancel()
 	}))()
 
-	for failures := 0; ; {
-		pause := session / 3
-		active := m.active(current)
-		if !active {
-			m.drain(updateGrace)
+	beating, finish := context.WithCancel(context.WithoutCancel(node))
+	defer finish()
+	m.group.Beat = func(context.Context) (next time.Duration, err error) {
+		finished := true // also after a panic, which restarts the mapping
+		if supervise.Func(ctx, func() { next, finished, err = m.step(ctx, current) })(); finished {
+			finish()
 		}
-		if held := m.reap(); !active && len(held) == 0 {
-			if m.leave(ctx); current.Err() != nil {
-				return
-			}
-		} else if next, err := m.beat(ctx, current, held, active); err == nil {
-			failures, pause = 0, next
-		} else {
-			failures++
-			pause = min(backoff(failures), time.Second)
-			if active && !transient(err) {
-				m.warn("an event source mapping cannot lease shards", "error", err)
-			}
-		}
-		select {
-		case <-m.beatNow:
-		case <-time.After(pause):
-		}
+		return next, err
 	}
+	done := make(chan struct{})
+	m.group.Run(beating, func() {
+		m.group.EndSession()
+		close(done)
+	})
+	<-done
+}
+
+// step sends a heartbeat, or leaves the group if this node has no work in it.
+func (m *member) step(ctx, current context.Context) (next time.Duration, finished bool, err error) {
+	active := m.active(current)
+	if !active {
+		m.drain(updateGrace)
+	}
+	held := m.group.Held()
+	if !active && len(held) == 0 {
+		m.leave(ctx)
+		return session / 3, current.Err() != nil, nil
+	}
+	if next, err = m.beat(ctx, current, held, active); err != nil && active && !transient(err) {
+		m.warn("an event source mapping cannot lease shards", "error", err)
+	}
+	return next, false, err
 }
 
 // active reports whether this node should take shards.
@@ -144,19 +151,16 @@ func (m *member) beat(ctx, current context.Context, held []broker.HeldLease, act
 	if err != nil {
 		return 0, err
 	}
-	m.shardsMu.Lock()
-	defer m.shardsMu.Unlock()
-	m.expiry.Reset(session - time.Since(sent))
-	epochs := make(map[uint32]uint64, len(leases.Leases))
+	m.group.Renew(ctx, sent)
+	granted := make(map[string]broker.HeldLease, len(leases.Leases))
 	for _, lease := range leases.Leases {
-		if epochs[lease.Shard] = lease.Epoch; active && m.shards[lease.Shard] == nil {
-			m.shards[lease.Shard] = startShard(ctx, current, m, lease)
+		name := stream.ShardName(lease.Shard)
+		if granted[name] = (broker.HeldLease{Shard: name, Epoch: lease.Epoch}); active {
+			m.group.Start(name, granted[name], func() *shard { return startShard(ctx, current, m, lease) })
 		}
 	}
-	for index, s := range m.shards {
-		if epochs[index] != s.lease.Epoch {
-			s.drain(revokeGrace)
-		}
+	for _, s := range m.group.Revoked(granted) {
+		s.drain(revokeGrace)
 	}
 	return leases.Next, nil
 }
@@ -171,29 +175,8 @@ func (m *member) leave(ctx context.Context) {
 	}
 }
 
-// reap forgets the shards that have stopped, and returns the leases of the others. The coordinator
-// grants an omitted lease anew, with its latest checkpoint.
-func (m *member) reap() (held []broker.HeldLease) {
-	m.shardsMu.Lock()
-	defer m.shardsMu.Unlock()
-	for index, s := range m.shards {
-		if s.stopped.Load() {
-			delete(m.shards, index)
-		} else {
-			held = append(held, s.lease)
-		}
-	}
-	return held
-}
-
-func (m *member) allShards() []*shard {
-	m.shardsMu.Lock()
-	defer m.shardsMu.Unlock()
-	return slices.Collect(maps.Values(m.shards))
-}
-
 func (m *member) drain(grace time.Duration) {
-	for _, s := range m.allShards() {
+	for _, s := range m.group.Workers() {
 		s.drain(grace)
 	}
 }
@@ -224,7 +207,7 @@ func (m *member) save(ctx context.Context) {
 	}
 	var changed []*shard
 	var checkpoints []broker.GroupCheckpoint
-	for _, s := range m.allShards() {
+	for _, s := range m.group.Workers() {
 		if c, ok := s.takeCheckpoint(); ok {
 			changed, checkpoints = append(changed, s), append(checkpoints, c)
 		}

@@ -68,7 +68,7 @@ func startShard(ctx, current context.Context, m *member, lease broker.GroupLease
 		}))
 	}
 	supervise.Go(s.invoking, func() {
-		defer m.beatNow.notify()
+		defer m.group.Hurry()
 		defer s.stopped.Store(true)
 		lanes.Wait()
 		s.stopPolling()
@@ -92,6 +92,9 @@ func (s *shard) resume(checkpoint stream.Position, note mapping.Note) {
 		s.update(func() { s.note.Result = "" }) // a lane reports the problem again if it persists
 	}
 }
+
+// Ended implements groupmember.Worker.
+func (s *shard) Ended() bool { return s.stopped.Load() }
 
 // drain stops the lanes, and cancels the invocations that take longer than grace.
 func (s *shard) drain(grace time.Duration) {
