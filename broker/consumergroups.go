@@ -62,6 +62,19 @@ func (b *Broker) Heartbeat(ctx context.Context, name, group string, beat Heartbe
 	return b.coordinator.Heartbeat(ctx, name, group, beat)
 }
 
+// CreateConsumerGroup creates a consumer group that starts at from, unless it exists. After a lost call,
+// the group may have a member for MinGroupSession, during which it cannot be reset. Errors are those of Heartbeat.
+func (b *Broker) CreateConsumerGroup(ctx context.Context, name, group string, from From) error {
+	// Released coordinators create a group only when a member joins.
+	beat := Heartbeat{Member: "creator", Session: MinGroupSession, Start: from}
+	if _, err := b.Heartbeat(ctx, name, group, beat); err != nil {
+		return err
+	}
+	beat.Leave = true
+	_, _ = b.Heartbeat(ctx, name, group, beat) // otherwise the session expires
+	return nil
+}
+
 // ConsumerGroup describes a consumer group. Errors: CodeNotFound.
 func (b *Broker) ConsumerGroup(ctx context.Context, name, group string) (ConsumerGroupState, error) {
 	return b.coordinator.ConsumerGroup(ctx, name, group)
