@@ -1,8 +1,11 @@
-// Package shardscan reads all shards of a stream as one sequence, forward or backward, in bounded memory.
+// Package shardscan reads all shards of a stream as one sequence, in bounded memory.
 //
-// Records are ordered by arrival time, Raft group and position. Arrival times never decrease within
-// a group, so a scan passes each group's records by position, and one position for each group is
-// enough to resume it.
+// To read what a stream has now, forward or backward, call [Take] and then [Snapshot.Scan]. Records are
+// ordered by arrival time, Raft group and position. Arrival times never decrease within a group, so a
+// scan passes each group's records by position, and one position for each group is enough to resume it.
+//
+// To keep reading as the stream grows and is resharded, call [Follower.Read] in a loop, and store its
+// Offsets. A service that schedules its own reads finds shards with [Readable] and waits with [Await].
 package shardscan
 
 import (

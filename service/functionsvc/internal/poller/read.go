@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -163,9 +164,7 @@ func (l *lane) awaitRecord(ctx context.Context, at stream.Position) error {
 		return err
 	}
 	if ctx.Err() == nil {
-		woken := make(signal, 1)
-		l.env.Broker.Watch(ctx, l.def.Stream, l.lease.Shard, at, woken.notify)
-		<-woken
+		shardscan.Await(ctx, l.env.Broker, l.def.Stream, broker.Place{Shard: l.id, Next: at})
 	}
 	return nil
 }

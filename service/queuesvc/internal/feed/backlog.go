@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -76,10 +76,8 @@ func (s Source) Backlog(ctx context.Context, cursors map[uint32]stream.Position)
 		return sum, err
 	}
 	places := map[uint32][]broker.Place{}
-	for _, sh := range meta.Shards() {
-		if sh.Phase != metadata.Planned {
-			places[sh.Group] = append(places[sh.Group], broker.Place{Shard: sh.ID, Next: s.position(sh, cursors)})
-		}
+	for sh := range shardscan.Readable(meta) {
+		places[sh.Group] = append(places[sh.Group], broker.Place{Shard: sh.ID, Next: s.position(sh, cursors)})
 	}
 	results := make([]Backlog, len(places))
 	var calls sync.WaitGroup

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 )
 
 const (
@@ -63,11 +64,11 @@ func (f *Feed) followShardMap(meta *metadata.Stream) {
 // wait for their parents.
 func (f *Feed) setShards(meta *metadata.Stream) {
 	f.meta = meta
-	for _, sh := range meta.Shards() {
+	for sh := range shardscan.Readable(meta) {
 		if planted.On(planted.QueueSkipsClosed) && sh.Phase == metadata.Closed && f.cursors[sh.ID.Index] == 0 {
 			continue
 		}
-		if index := sh.ID.Index; sh.Phase != metadata.Planned && f.shards[index] == nil {
+		if index := sh.ID.Index; f.shards[index] == nil {
 			g := f.group(sh.Group)
 			s := &shard{index: index, group: g, next: f.source.position(sh, f.cursors)}
 			f.shards[index], g.shards = s, append(g.shards, s)

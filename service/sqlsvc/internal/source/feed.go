@@ -13,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/envelope"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
@@ -46,7 +47,7 @@ type Config struct {
 type Feed struct {
 	env     Env
 	cfg     Config
-	reader  *reader
+	reader  *shardscan.Follower[Record]
 	timeMs  int64
 	failing bool
 	key     *envelope.Ref // see Key
@@ -85,11 +86,12 @@ var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
 
 // NewFeed returns a Feed. It fails if the schema is invalid, but does not look for the source yet.
 func (e Env) NewFeed(cfg Config) (*Feed, error) {
-	f := &Feed{env: e, cfg: cfg, timeMs: cfg.TimeMs, reader: newReader(e, cfg.Input.Source, cfg.Cursor, cfg.ArrivalTime)}
-	f.reader.onHealthy = f.recovered
+	var upstream *string
 	if e.Strict {
-		f.reader.upstream = &cfg.Input.Upstream
+		upstream = &cfg.Input.Upstream
 	}
+	f := &Feed{env: e, cfg: cfg, timeMs: cfg.TimeMs, reader: e.newReader(cfg.Input.Source, upstream, cfg.Cursor)}
+	f.reader.Ordered, f.reader.OnWait = cfg.ArrivalTime, f.recovered
 	return f, f.makeDecoders(false)
 }
 
@@ -113,10 +115,10 @@ func (f *Feed) DecodeAll(all bool) { f.wantAll.Store(all) }
 
 // SetBufferBytes sets how much the feed reads ahead. A batch also ends early if the records of one
 // worker expand to that much.
-func (f *Feed) SetBufferBytes(n int) { f.reader.bufferBytes = n }
+func (f *Feed) SetBufferBytes(n int) { f.reader.BufferBytes = n }
 
 // Cursor returns the position after the last batch.
-func (f *Feed) Cursor() Cursor { return f.reader.cursor.clone() }
+func (f *Feed) Cursor() Cursor { return f.reader.Offsets.Clone() }
 
 // Next waits until there are records or the bound has reached timerMs. The batch is valid until the
 // next call. An error loses nothing, so the caller may try again.
@@ -173,11 +175,11 @@ func (f *Feed) fill(ctx context.Context, timerMs int64) (err error) {
 		if timerMs <= f.timeMs {
 			untilMs = 0
 		} else if !f.cfg.ArrivalTime {
-			waitMs := min(timerMs-f.env.Now().UnixMilli(), maxIdle.Milliseconds())
+			waitMs := min(timerMs-f.env.Now().UnixMilli(), shardscan.MaxIdle.Milliseconds())
 			untilMs, deadline = NoTimer, time.Now().Add(time.Duration(waitMs)*time.Millisecond)
 		}
 		f.pending = nil // releases the blocks of the last batch
-		if f.pending, err = f.reader.read(ctx, workerRecords*len(f.decoders), untilMs, deadline); err != nil {
+		if f.pending, err = f.reader.Read(ctx, workerRecords*len(f.decoders), untilMs, deadline); err != nil {
 			return err
 		}
 		f.processed = f.cfg.Input.Processor == nil
@@ -247,7 +249,7 @@ func (f *Feed) decodePart(decoder *format.Decoder, records []Record, reuse part)
 	width := len(f.used)
 	hidden := width - len(value.SourceColumns)
 	needsHidden := slices.Contains(f.used[hidden:], true)
-	for i, bytes := 0, 0; i < len(records) && bytes < f.reader.bufferBytes; i++ {
+	for i, bytes := 0, 0; i < len(records) && bytes < f.reader.BufferBytes; i++ {
 		r, first := &records[i], len(p.values)
 		var d decoded
 		switch r.Result {
@@ -319,14 +321,14 @@ func (f *Feed) assemble(parts []part) *Batch {
 	f.pending = f.pending[b.Records:]
 	for i := range consumed {
 		if at := &consumed[i].Sequence; i+1 == len(consumed) || consumed[i+1].Sequence.Shard != at.Shard {
-			f.reader.cursor.Next[at.Shard] = at.Position + 1
+			f.reader.Offsets.Next[at.Shard] = at.Position + 1
 		}
 	}
-	if b.Records > 0 && (len(f.pending) > 0 || f.reader.backlogged()) {
+	if b.Records > 0 && (len(f.pending) > 0 || f.reader.Backlogged()) {
 		b.BehindMs = max(nowMs-consumed[b.Records-1].ArrivedMs, 1)
 	}
 	if f.cfg.ArrivalTime && len(f.pending) == 0 {
-		f.timeMs = max(f.timeMs, f.reader.watermarkMs())
+		f.timeMs = max(f.timeMs, f.reader.WatermarkMs())
 	}
 	b.Bound = f.timeMs
 	f.checkRetention(b, nowMs)
@@ -339,7 +341,7 @@ const recordsExpired value.ErrorName = "Records expired"
 // shows whether the period had records.
 func (f *Feed) checkRetention(b *Batch, nowMs int64) {
 	const slackMs = 60_000 // records that were read in time can expire in the buffers
-	cursor, s := &f.reader.cursor, f.reader.stream
+	cursor, s := &f.reader.Offsets, f.reader.Stream()
 	fromMs, horizonMs := max(cursor.ReadMs, s.CreatedMs), f.env.Broker.Caps().HorizonMs(s, nowMs)
 	if cursor.ReadMs > 0 && fromMs+slackMs < horizonMs {
 		text := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }

@@ -118,9 +118,9 @@ func TestMergeOfManyLargeShardsDropsBuffersAndLosesNothing(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		r := newFeed(n, Config{ArrivalTime: true}).reader
-		r.bufferBytes = 8 << 10
+		r.BufferBytes = 8 << 10
 		for i := range count {
-			records, err := r.read(t.Context(), 1, NoTimer, time.Time{})
+			records, err := r.Read(t.Context(), 1, NoTimer, time.Time{})
 			if n.Must(err); !strings.HasPrefix(records[0].PartitionKey, fmt.Sprint(i, ",")) {
 				t.Fatalf("record %d is %s", i, records[0].PartitionKey)
 			}

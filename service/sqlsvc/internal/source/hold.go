@@ -3,8 +3,8 @@ package source
 import (
 	"context"
 
-	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -40,20 +40,17 @@ func (h *Hold) Move(ctx context.Context, to Cursor) error {
 		return nil
 	}
 	if h.created != s.ID {
-		for _, leave := range []bool{false, true} { // only a member can create a group
-			beat := broker.Heartbeat{Member: h.group, Leave: leave, Session: broker.MinGroupSession, Start: stream.From{Kind: stream.TrimHorizon}}
-			if _, err := h.env.Broker.Heartbeat(ctx, s.Name, h.group, beat); err != nil {
-				return err
-			}
+		if err := h.env.Broker.CreateConsumerGroup(ctx, s.Name, h.group, stream.From{Kind: stream.TrimHorizon}); err != nil {
+			return err
 		}
 		h.created = s.ID
 	}
 	if to.Stream != s.ID {
 		to.Next = nil
 	}
-	for _, sh := range s.Shards() {
+	for sh := range shardscan.Readable(s) {
 		next := max(to.Next[sh.ID.Index], 1)
-		if sh.Phase == metadata.Planned || h.at[sh.ID] == next {
+		if h.at[sh.ID] == next {
 			continue
 		}
 		err := h.env.Broker.ResetConsumerGroup(ctx, s.Name, h.group, stream.From{Kind: stream.AtPosition, Position: next}, []string{sh.ID.Name()})

@@ -16,7 +16,7 @@ func (f *Feed) Key() *envelope.Ref { return f.key }
 
 // Encrypting reports whether the source encrypts new records, according to this node's metadata.
 func (f *Feed) Encrypting() bool {
-	s, err := f.reader.lookup()
+	s, err := f.reader.Lookup()
 	return err == nil && s.Settings().KeyID != ""
 }
 
@@ -24,7 +24,7 @@ func (f *Feed) Encrypting() bool {
 func (f *Feed) findKey(ctx context.Context) error {
 	// A stream keeps its last data key after encryption is stopped, and the operator may since have
 	// disabled it. Only the older records need it.
-	s := f.reader.stream
+	s := f.reader.Stream()
 	encrypted := slices.ContainsFunc(f.pending, func(r Record) bool { return r.Encrypted })
 	if encrypted || s != nil && s.Settings().KeyID != "" {
 		f.adoptKey(s)
@@ -37,7 +37,7 @@ func (f *Feed) findKey(ctx context.Context) error {
 	if err := cluster.ReadBarrier(ctx); err != nil {
 		return err
 	}
-	s, _ = cluster.Metadata().StreamByID(f.reader.cursor.Stream)
+	s, _ = cluster.Metadata().StreamByID(f.reader.Offsets.Stream)
 	if f.adoptKey(s); f.key == nil {
 		f.pending = nil // a data key outlives its records, so they are gone
 		return stream.Errorf(stream.CodeNotFound, "The source %s has been deleted, or its encrypted records have expired.", f.cfg.Input.Source.ARN)

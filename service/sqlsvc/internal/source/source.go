@@ -7,18 +7,22 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // NoTimer is the timer of a caller that waits only for records.
 const NoTimer = math.MaxInt64
+
+// DefaultBufferBytes is how much a Feed reads ahead in all shards together.
+const DefaultBufferBytes = 2 << 20
 
 // Env is what a node can read. It checks no permissions.
 type Env struct {
@@ -39,27 +43,40 @@ type Record struct {
 }
 
 // Cursor is a position in all shards of a stream.
-type Cursor struct {
-	// Stream is the stream that Next refers to. One that is created again has another ID.
-	Stream stream.StreamID `json:"stream,omitempty"`
-	// SinceMs excludes the records that arrived earlier.
-	SinceMs int64 `json:"sinceMs,omitempty"`
-	// ReadMs is about the arrival time up to which records are consumed, or 0 if that is unknown.
-	ReadMs int64 `json:"readMs,omitempty"`
-	// Next is the position after the last record consumed, for each shard that had one.
-	Next map[uint32]stream.Position `json:"next,omitempty"`
+type Cursor = shardscan.Offsets
+
+func (e Env) newReader(from app.Resource, upstream *string, at Cursor) *shardscan.Follower[Record] {
+	name := from.FullName(e.Home)
+	return &shardscan.Follower[Record]{
+		Broker: e.Broker, Now: e.Now, BufferBytes: DefaultBufferBytes, Offsets: at.Clone(),
+		Lookup:  func() (*metadata.Stream, error) { return e.lookup(from, name, upstream) },
+		Convert: func(r stream.Record, s stream.Stamp) Record { return Record{Record: r, Stamp: s} },
+	}
 }
 
-func (c Cursor) clone() Cursor {
-	next := make(map[uint32]stream.Position, len(c.Next))
-	maps.Copy(next, c.Next)
-	c.Next = next
-	return c
+// lookup finds the stream of a source, whose full name is given, in this node's metadata. If upstream is
+// set, it is the only data stream that may be read through a delivery stream.
+func (e Env) lookup(from app.Resource, name string, upstream *string) (*metadata.Stream, error) {
+	if from.Kind == app.Delivery {
+		d, err := e.Broker.LookupDelivery(name)
+		if err != nil {
+			return nil, err
+		}
+		if !d.OwnSource && upstream != nil && d.Source != *upstream {
+			return nil, stream.Errorf(stream.CodeAccessDenied, "The source %s now reads another data stream than when access was checked. Update or restart the application.", from.ARN)
+		}
+		name = d.Source
+	}
+	s, ok := e.Broker.Cluster().Metadata().Stream(name)
+	if !ok || s.Status == metadata.Creating || s.Status == metadata.Deleting {
+		return nil, stream.Errorf(stream.CodeNotFound, "The source %s does not exist or is not active.", from.ARN)
+	}
+	return s, nil
 }
 
 // StreamOf returns the stream that holds a source's records, or 0 if there is none.
 func (e Env) StreamOf(from app.Resource) stream.StreamID {
-	if s, err := newReader(e, from, Cursor{}, false).lookup(); err == nil {
+	if s, err := e.lookup(from, from.FullName(e.Home), nil); err == nil {
 		return s.ID
 	}
 	return 0
@@ -68,14 +85,13 @@ func (e Env) StreamOf(from app.Resource) stream.StreamID {
 // Sample returns the first records that arrived at or after sinceMs, at most maxRecords and about
 // 1 MiB. If there are none, it waits for some for up to wait.
 func (e Env) Sample(ctx context.Context, from app.Resource, sinceMs int64, maxRecords int, wait time.Duration) ([]Record, error) {
-	r := newReader(e, from, Cursor{SinceMs: sinceMs}, false)
-	return r.read(ctx, maxRecords, NoTimer, time.Now().Add(wait))
+	return e.newReader(from, nil, Cursor{SinceMs: sinceMs}).Read(ctx, maxRecords, NoTimer, time.Now().Add(wait))
 }
 
 // NoLaterThanNow lowers a time to the slowest clock among the leaders of a source. A cursor since
 // that time includes every record that is put afterwards, although clocks differ between nodes.
 func (e Env) NoLaterThanNow(ctx context.Context, from app.Resource, ms int64) (int64, error) {
-	s, err := newReader(e, from, Cursor{}, false).lookup()
+	s, err := e.lookup(from, from.FullName(e.Home), nil)
 	if err != nil {
 		return ms, nil // it has no leaders yet
 	}

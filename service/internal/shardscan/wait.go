@@ -1,4 +1,4 @@
-package source
+package shardscan
 
 import (
 	"context"
@@ -11,53 +11,65 @@ import (
 )
 
 const (
-	// idleAfter is how long after its last record a reader keeps its own call open at each leader.
-	// That has the least latency, but wakes for every write to the group. An idle reader uses the
+	// idleAfter is how long after its last record a Follower keeps its own call open at each leader.
+	// That has the least latency, but wakes for every write to the group. An idle Follower uses the
 	// node's shared watch instead.
 	idleAfter = time.Second
-	// maxIdle bounds a wait for a timer, in case that the wall clock is changed.
-	maxIdle = time.Minute
+	// MaxIdle bounds a wait for a timer, in case that the wall clock is changed.
+	MaxIdle = time.Minute
 )
 
 // wait returns when a shard may be readable, the watermark may have reached untilMs or released a
 // buffered record, or the deadline has passed.
-func (r *reader) wait(ctx context.Context, untilMs int64, deadline time.Time) error {
+func (f *Follower[R]) wait(ctx context.Context, untilMs int64, deadline time.Time) error {
 	var heldMs int64 // the newest record that waits for a watermark
-	for _, s := range r.shards {
+	for _, s := range f.shards {
 		if s.backlogged() {
 			heldMs = max(heldMs, s.boundMs, 1)
 		}
 	}
-	nowMs := r.env.Now().UnixMilli()
+	nowMs := f.Now().UnixMilli()
 	switch {
 	case heldMs > 0:
-		return r.poll(ctx, heldMs+1, idleAfter, false)
+		return f.poll(ctx, heldMs+1, idleAfter, false)
 	case untilMs <= nowMs:
-		return r.poll(ctx, untilMs, idleAfter, false)
+		return f.poll(ctx, untilMs, idleAfter, false)
 	}
-	timeout := time.Duration(min(untilMs-nowMs, maxIdle.Milliseconds())) * time.Millisecond
+	timeout := time.Duration(min(untilMs-nowMs, MaxIdle.Milliseconds())) * time.Millisecond
 	if !deadline.IsZero() {
 		timeout = min(timeout, time.Until(deadline))
 	}
-	if time.Since(r.activeAt) < idleAfter {
-		return r.poll(ctx, 0, min(timeout+time.Millisecond, idleAfter), true)
+	if time.Since(f.activeAt) < idleAfter {
+		return f.poll(ctx, 0, min(timeout+time.Millisecond, idleAfter), true)
 	}
-	r.records = nil // they pin their blocks
-	ctx, wake := context.WithTimeout(ctx, timeout)
+	f.records = nil // they pin their blocks
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	places := make([]broker.Place, len(f.shards))
+	for i, s := range f.shards {
+		places[i] = broker.Place{Shard: s.id, Next: s.next}
+	}
+	Await(ctx, f.Broker, f.stream.Name, places...)
+	return nil
+}
+
+// Await returns when one of the places in the named stream may have a record, its shard has closed, or
+// ctx has ended. It is for idle readers, because all waits of a node share one call to each leader.
+func Await(ctx context.Context, b *broker.Broker, name string, places ...broker.Place) {
+	ctx, wake := context.WithCancel(ctx)
 	defer wake()
-	for _, s := range r.shards {
-		r.env.Broker.Watch(ctx, r.stream.Name, s.id.Name(), s.next, wake)
+	for _, p := range places {
+		b.Watch(ctx, name, p.Shard.Name(), p.Next, wake)
 	}
 	<-ctx.Done()
-	return nil
 }
 
 // poll asks the leaders about the shards that have been read to their ends. Each waits up to
 // timeout for a record or for its watermark to reach untilMs. If first is set, the first response
 // ends the other calls.
-func (r *reader) poll(ctx context.Context, untilMs int64, timeout time.Duration, first bool) error {
-	groups := map[uint32][]*shard{}
-	for _, s := range r.shards {
+func (f *Follower[R]) poll(ctx context.Context, untilMs int64, timeout time.Duration, first bool) error {
+	groups := map[uint32][]*followed{}
+	for _, s := range f.shards {
 		if !s.backlogged() && (untilMs == 0 || s.boundMs < untilMs) {
 			groups[s.group] = append(groups[s.group], s)
 		}
@@ -74,7 +86,7 @@ func (r *reader) poll(ctx context.Context, untilMs int64, timeout time.Duration,
 			for _, s := range shards {
 				req.Places = append(req.Places, broker.Place{Shard: s.id, Next: s.next})
 			}
-			p, err := r.env.Broker.Progress(ctx, req)
+			p, err := f.Broker.Progress(ctx, req)
 			if err != nil {
 				if first && ctx.Err() != nil {
 					return nil
