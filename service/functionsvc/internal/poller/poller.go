@@ -26,13 +26,6 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-const (
-	// reloadInterval is how often a node looks for changes whose announcement it has missed.
-	reloadInterval = 2 * time.Second
-	// unusedInterval replaces it while there are no mappings.
-	unusedInterval = 15 * time.Second
-)
-
 // Invoker is implemented by *invoker.Invoker.
 type Invoker interface {
 	RunnableAs(context.Context, store.Ref) (role string, err error)
@@ -78,24 +71,7 @@ func (p *Poller) follow(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	p.reconcile(ctx, nil, &running) // forgets the tasks of a run that has failed
-	for announced, pause := false, reloadInterval; ctx.Err() == nil; pause = reloadInterval {
-		if announced || p.env.KV.InUse() {
-			if all, err := p.mappings.All(ctx); err == nil {
-				if p.reconcile(ctx, all, &running); len(all) == 0 {
-					pause = unusedInterval
-				}
-			} else if ctx.Err() == nil && !transient(err) {
-				p.env.Logger.Warn("cannot load event source mappings", "error", err)
-				pause = unusedInterval
-			}
-		}
-		select {
-		case <-p.mappings.Changed():
-			announced = true
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
-	}
+	p.mappings.Watch(ctx, func(all []*mapping.Mapping) { p.reconcile(ctx, all, &running) })
 }
 
 func (p *Poller) reconcile(node context.Context, all []*mapping.Mapping, running *sync.WaitGroup) {
