@@ -1,4 +1,5 @@
 // Package kvdoc keeps versioned JSON documents in the key-value store. See docs/format/query.md.
+// Services keep their resources in package resource, which builds on it, and use it for other rows.
 package kvdoc
 
 import (
@@ -115,17 +116,4 @@ func (p Partition) Names(ctx context.Context, prefix []byte, page Page) (names [
 		names = append(names, string(item.Key))
 	}
 	return names, next, err
-}
-
-// Documents is like Partition.List, but returns the decoded values.
-func Documents[T any](ctx context.Context, p Partition, prefix []byte, page Page) (documents []*T, next string, err error) {
-	items, next, err := p.List(ctx, prefix, page)
-	for _, item := range items {
-		document, err := Decode[T](item)
-		if err != nil {
-			return nil, "", err
-		}
-		documents = append(documents, document)
-	}
-	return documents, next, err
 }

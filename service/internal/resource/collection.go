@@ -176,8 +176,8 @@ func (c *Collection[T]) Delete(ctx context.Context, of stream.Realm, name string
 
 // Change is the general write. It replaces a resource by the result of change, and returns that. On
 // either side, nil means that the resource does not exist. change may modify old, may add other rows of
-// the partition to txn, and is called again if a condition of txn fails. It must not commit a write to
-// the same resource, which would wait for this one.
+// the partition to txn, and is called again if a condition of txn fails. If both sides are nil, txn is
+// dropped. change must not commit a write to the same resource, which would wait for this one.
 func (c *Collection[T]) Change(ctx context.Context, of stream.Realm, name string, change func(old *T, txn *kv.Txn) (*T, error)) (*T, error) {
 	keys := c.keys(of, name)
 	if c.txn != nil {

@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
@@ -260,6 +262,23 @@ func TestChildrenChangeWithTheirParent(t *testing.T) {
 		f.Must(err)
 		f.equal(texts(all), "a b")
 		f.fails(adopt("c"), stream.CodeLimitExceeded, "limit of 2")
+	})
+}
+
+// Nodes of a release announce changes under their own names, and compare only the marker's revision.
+func TestReleasedLayout(t *testing.T) {
+	simulate(t, func(ctx context.Context, f *fixture) {
+		c := f.notes(Definition[note]{Watched: true, Layout: Layout[note]{Global: true, ChangesKey: "revision", EmptyMarker: true, ChangesCall: "old.wake"}})
+		f.create(c, abroad, "a")
+		f.equal(f.rows(), "note/a \x01"+`{"text":"a"}`+"\nrevision \n")
+		changed := c.Changed()
+		_, err := broker.ServiceCall[cluster.Empty, cluster.Empty]("old.wake").At(ctx, f.Broker, "", cluster.Empty{})
+		f.Must(err)
+		select {
+		case <-changed:
+		default:
+			f.t.Error("the announcement woke no watcher")
+		}
 	})
 }
 

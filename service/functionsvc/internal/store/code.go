@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -20,8 +21,7 @@ const (
 	// does not delay the other users of the Raft group.
 	chunkBytes = 1 << 20
 	// uploadLife is the age at which an upload that no function has adopted counts as abandoned.
-	uploadLife   = 15 * time.Minute
-	uploadPrefix = "upload/"
+	uploadLife = 15 * time.Minute
 )
 
 // ErrCodeReplaced means that the function was updated or deleted after its definition was read.
@@ -36,13 +36,18 @@ type upload struct {
 	StartedMs int64 `json:"StartedMs"`
 }
 
+var uploads = resource.Definition[upload]{
+	Partition: functions.Partition, Kind: "upload", Layout: resource.Layout[upload]{Global: true},
+	NotFound: func(stream.Realm, string) error { return errUploadEnded },
+}
+
 // NewCode describes a zip file and gives it a new ID.
 func NewCode(zip []byte) Code {
 	sum := sha256.Sum256(zip)
 	return Code{ID: rand.Text(), Bytes: int64(len(zip)), SHA256: sum[:]}
 }
 
-func (c Code) uploadKey() []byte { return []byte(uploadPrefix + c.ID) }
+func (c Code) uploadKey() []byte { return []byte(uploads.Kind + "/" + c.ID) }
 
 func (c Code) chunkKeys() (keys [][]byte) {
 	for i := range (c.Bytes + chunkBytes - 1) / chunkBytes {
@@ -74,31 +79,19 @@ func (s *Store) Upload(ctx context.Context, c Code, zip []byte) error {
 	return err
 }
 
-func (s *Store) endUpload(ctx context.Context, txn *kv.Txn, c Code) error {
-	u, err := kvdoc.Get[upload](ctx, s.docs, c.uploadKey(), txn)
-	if u == nil && err == nil {
-		return errUploadEnded
-	}
-	txn.Delete = append(txn.Delete, c.uploadKey())
-	return err
-}
-
 // Discard deletes uploaded code unless a function has adopted it. It is therefore safe after an
 // Update whose outcome is unknown.
 func (s *Store) Discard(ctx context.Context, c Code) error {
-	err := s.docs.Update(ctx, func(txn *kv.Txn) error {
+	_, err := s.uploads.Change(ctx, stream.Realm{}, c.ID, func(_ *upload, txn *kv.Txn) (*upload, error) {
 		txn.Delete = c.chunkKeys()
-		return s.endUpload(ctx, txn, c)
+		return nil, nil
 	})
-	if err == errUploadEnded { // errors.Is would match any error with its code
-		return nil
-	}
 	return err
 }
 
 func (s *Store) discardAbandoned(ctx context.Context) error {
-	uploads, _, err := kvdoc.Documents[upload](ctx, s.docs, []byte(uploadPrefix), kvdoc.Page{})
-	for _, u := range uploads {
+	all, err := s.uploads.All(ctx, stream.Realm{})
+	for _, u := range all {
 		if err == nil && s.now().Sub(time.UnixMilli(u.StartedMs)).Abs() > uploadLife {
 			err = s.Discard(ctx, u.Code)
 		}

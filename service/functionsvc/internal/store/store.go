@@ -26,6 +26,7 @@ type usage struct {
 // Store holds the functions of all accounts. It is safe for concurrent use, and authorizes nothing.
 type Store struct {
 	functions *resource.Collection[Function]
+	uploads   *resource.Collection[upload]
 	docs      kvdoc.Partition
 	now       func() time.Time
 	limit     usage
@@ -39,7 +40,10 @@ var functions = resource.Definition[Function]{
 
 // New returns a Store. It writes nothing until the first upload.
 func New(env *service.Env) *Store {
-	return &Store{resource.New(env, functions), kvdoc.Partition{Store: env.KV, Name: functions.Partition}, env.Now, usage{Functions: 1000, CodeBytes: 2 << 30}}
+	return &Store{
+		functions: resource.New(env, functions), uploads: resource.New(env, uploads), docs: kvdoc.Partition{Store: env.KV, Name: functions.Partition},
+		now: env.Now, limit: usage{Functions: 1000, CodeBytes: 2 << 30},
+	}
 }
 
 func encode(f *Function) ([][]byte, error) {
@@ -117,7 +121,7 @@ func (s *Store) replaceCode(ctx context.Context, txn *kv.Txn, account string, be
 		if used.Functions > s.limit.Functions || used.CodeBytes > s.limit.CodeBytes {
 			return stream.Errorf(stream.CodeLimitExceeded, "An account can store %d functions with %d MiB of zipped code in total. Delete a function first.", s.limit.Functions, s.limit.CodeBytes>>20)
 		}
-		if err := s.endUpload(ctx, txn, after); err != nil {
+		if err := s.uploads.In(txn).Delete(ctx, stream.Realm{}, after.ID); err != nil {
 			return err
 		}
 	}
