@@ -1,7 +1,6 @@
 package deliverysvc
 
 import (
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -54,59 +53,31 @@ func (d *engineMetrics) behind() map[string]int64 {
 }
 
 // functionMetrics counts the invocations of processing functions.
-type functionMetrics struct {
-	exists func(delivery string) bool
-
-	mu    sync.Mutex
-	calls map[string]*functionCalls
-}
+type functionMetrics struct{ *tally[functionCalls] }
 
 type functionCalls struct {
 	calls, failed uint64
 	took          time.Duration
 }
 
-// newFunctionMetrics registers the metrics. exists reports whether a delivery stream still exists.
-func newFunctionMetrics(reg prometheus.Registerer, exists func(delivery string) bool) *functionMetrics {
-	f := &functionMetrics{exists: exists, calls: make(map[string]*functionCalls)}
+func newFunctionMetrics(reg prometheus.Registerer, exists func(delivery string) bool) functionMetrics {
 	type c = *functionCalls
-	reg.MustRegister(&metric.Collector[c]{
-		Metrics: []metric.Scraped[c]{
-			metric.Counter("aws_firehose_execute_processing_calls_total", "Invocations of processing functions.", deliveryLabels, func(c c) float64 { return float64(c.calls) }),
-			metric.Counter("aws_firehose_execute_processing_duration_milliseconds_total", "Total duration of processing function invocations, in milliseconds.", deliveryLabels,
-				func(c c) float64 { return float64(c.took.Milliseconds()) }),
-			metric.Gauge("aws_firehose_execute_processing_success", "Fraction of processing function invocations that succeeded.", deliveryLabels,
-				func(c c) float64 { return float64(c.calls-c.failed) / float64(c.calls) }),
-		},
-		Items: f.each,
-	})
-	return f
+	return functionMetrics{newTally(reg, exists,
+		metric.Counter("aws_firehose_execute_processing_calls_total", "Invocations of processing functions.", deliveryLabels, func(c c) float64 { return float64(c.calls) }),
+		metric.Counter("aws_firehose_execute_processing_duration_milliseconds_total", "Total duration of processing function invocations, in milliseconds.", deliveryLabels,
+			func(c c) float64 { return float64(c.took.Milliseconds()) }),
+		metric.Gauge("aws_firehose_execute_processing_success", "Fraction of processing function invocations that succeeded.", deliveryLabels,
+			func(c c) float64 { return float64(c.calls-c.failed) / float64(c.calls) }),
+	)}
 }
 
-// count records one invocation. It is safe for concurrent use.
-func (f *functionMetrics) count(delivery string, took time.Duration, err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	c := f.calls[delivery]
-	if c == nil {
-		c = &functionCalls{}
-		f.calls[delivery] = c
-	}
-	c.calls++
-	c.took += took
-	if err != nil {
-		c.failed++
-	}
-}
-
-func (f *functionMetrics) each(yield func(*functionCalls, ...string)) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for name, c := range f.calls {
-		if !f.exists(name) {
-			delete(f.calls, name)
-			continue
+// count records one invocation.
+func (f functionMetrics) count(delivery string, took time.Duration, err error) {
+	f.update(delivery, func(c *functionCalls) {
+		c.calls++
+		c.took += took
+		if err != nil {
+			c.failed++
 		}
-		yield(c, name)
-	}
+	})
 }

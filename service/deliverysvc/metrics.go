@@ -111,58 +111,66 @@ func secondsWaiting(s *delivery.Status) float64 {
 	return max(time.Since(s.Oldest).Seconds(), 0)
 }
 
-// putMetrics counts what is put into delivery streams.
-type putMetrics struct {
+// tally keeps counts for each delivery stream, and forgets those that were deleted. It is safe for concurrent use.
+type tally[C any] struct {
 	exists func(delivery string) bool
 
-	mu  sync.Mutex
-	put map[string]*putCounts
+	mu     sync.Mutex
+	counts map[string]*C
 }
 
-type putCounts struct{ requests, records, bytes, throttled uint64 }
-
-// newPutMetrics registers the metrics. exists reports whether a delivery stream still exists.
-func newPutMetrics(reg prometheus.Registerer, exists func(delivery string) bool) *putMetrics {
-	f := &putMetrics{exists: exists, put: make(map[string]*putCounts)}
-	labels := []string{"delivery_stream_name"}
-	reg.MustRegister(&metric.Collector[*putCounts]{
-		Metrics: []metric.Scraped[*putCounts]{
-			metric.Counter("aws_firehose_incoming_put_requests_total", "Put requests to the delivery stream.", labels, func(c *putCounts) float64 { return float64(c.requests) }),
-			metric.Counter("aws_firehose_incoming_records_total", "Records put into the delivery stream.", labels, func(c *putCounts) float64 { return float64(c.records) }),
-			metric.Counter("aws_firehose_incoming_bytes_total", "Bytes put into the delivery stream.", labels, func(c *putCounts) float64 { return float64(c.bytes) }),
-			metric.Counter("aws_firehose_throttled_records_total", "Records rejected with a retryable error.", labels, func(c *putCounts) float64 { return float64(c.throttled) }),
-		},
-		Items: f.each,
-	})
-	return f
+// newTally registers the metrics. exists reports whether a delivery stream still exists.
+func newTally[C any](reg prometheus.Registerer, exists func(delivery string) bool, metrics ...metric.Scraped[*C]) *tally[C] {
+	t := &tally[C]{exists: exists, counts: map[string]*C{}}
+	reg.MustRegister(&metric.Collector[*C]{Metrics: metrics, Items: t.each})
+	return t
 }
 
-// count records one put request. It is safe for concurrent use.
-func (f *putMetrics) count(u firehose.Usage) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	c := f.put[u.Stream]
-	if c == nil {
-		if !f.exists(u.Stream) {
+func (t *tally[C]) update(name string, change func(*C)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.counts[name] == nil {
+		if !t.exists(name) {
 			return
 		}
-		c = &putCounts{}
-		f.put[u.Stream] = c
+		t.counts[name] = new(C)
 	}
-	c.requests++
-	c.records += uint64(u.Records)
-	c.bytes += uint64(u.Bytes)
-	c.throttled += uint64(u.Throttled)
+	change(t.counts[name])
 }
 
-func (f *putMetrics) each(yield func(*putCounts, ...string)) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for name, c := range f.put {
-		if !f.exists(name) {
-			delete(f.put, name)
+func (t *tally[C]) each(yield func(*C, ...string)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for name, c := range t.counts {
+		if !t.exists(name) {
+			delete(t.counts, name)
 			continue
 		}
 		yield(c, name)
 	}
+}
+
+// putMetrics counts what is put into delivery streams.
+type putMetrics struct{ *tally[putCounts] }
+
+type putCounts struct{ requests, records, bytes, throttled uint64 }
+
+func newPutMetrics(reg prometheus.Registerer, exists func(delivery string) bool) putMetrics {
+	labels := deliveryLabels
+	return putMetrics{newTally(reg, exists,
+		metric.Counter("aws_firehose_incoming_put_requests_total", "Put requests to the delivery stream.", labels, func(c *putCounts) float64 { return float64(c.requests) }),
+		metric.Counter("aws_firehose_incoming_records_total", "Records put into the delivery stream.", labels, func(c *putCounts) float64 { return float64(c.records) }),
+		metric.Counter("aws_firehose_incoming_bytes_total", "Bytes put into the delivery stream.", labels, func(c *putCounts) float64 { return float64(c.bytes) }),
+		metric.Counter("aws_firehose_throttled_records_total", "Records rejected with a retryable error.", labels, func(c *putCounts) float64 { return float64(c.throttled) }),
+	)}
+}
+
+// count records one put request.
+func (f putMetrics) count(u firehose.Usage) {
+	f.update(u.Stream, func(c *putCounts) {
+		c.requests++
+		c.records += uint64(u.Records)
+		c.bytes += uint64(u.Bytes)
+		c.throttled += uint64(u.Throttled)
+	})
 }
