@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/service/internal/fanout"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -55,23 +53,13 @@ func (s *Service) confirmPause(ctx context.Context, id uint64) error {
 	if err := c.ReadBarrier(ctx); err != nil { // for the list of nodes
 		return errUnconfirmed("the metadata group has no leader")
 	}
-	nodes := []string{c.NodeID()}
-	for _, n := range c.Topology().Nodes {
-		if !c.Standalone() && n.State != metadata.NodeRemoved && n.ID != c.NodeID() {
-			nodes = append(nodes, n.ID)
+	var failures []string
+	for _, r := range fanout.Ask(ctx, fanout.Nodes(c), func(node string) (any, error) { return nil, s.confirmNode(ctx, node, id) }) {
+		if r.Err != nil {
+			failures = append(failures, fmt.Sprintf("node %s: %v", r.Node, r.Err))
 		}
 	}
-	failures := make([]string, len(nodes))
-	var calls sync.WaitGroup
-	for i, node := range nodes {
-		calls.Go(supervise.Func(ctx, func() {
-			if err := s.confirmNode(ctx, node, id); err != nil {
-				failures[i] = fmt.Sprintf("node %s: %v", node, err)
-			}
-		}))
-	}
-	calls.Wait()
-	if failures = slices.DeleteFunc(failures, func(f string) bool { return f == "" }); len(failures) > 0 {
+	if len(failures) > 0 {
 		return errUnconfirmed(strings.Join(failures, "; "))
 	}
 	return nil

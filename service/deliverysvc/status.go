@@ -5,16 +5,14 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/fanout"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -83,25 +81,14 @@ func (s *Service) askNodes(ctx context.Context, id uint64) (shares map[string]no
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	shares = map[string]nodeStatus{s.env.NodeID: s.ownStatus(id)}
-	var mu sync.Mutex
-	var calls sync.WaitGroup
-	c := s.broker.Cluster()
-	for _, n := range c.Topology().Nodes {
-		if c.Standalone() || n.State == metadata.NodeRemoved || n.ID == c.NodeID() {
-			continue
+	others := fanout.Nodes(s.broker.Cluster())[1:]
+	for _, r := range fanout.Ask(ctx, others, func(node string) (nodeStatus, error) { return callStatus.At(ctx, s.broker, node, id) }) {
+		if r.Err != nil {
+			missing = append(missing, r.Node)
+		} else {
+			shares[r.Node] = r.Value
 		}
-		calls.Go(supervise.Func(ctx, func() {
-			share, err := callStatus.At(ctx, s.broker, n.ID, id)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				missing = append(missing, n.ID)
-				return
-			}
-			shares[n.ID] = share
-		}))
 	}
-	calls.Wait()
 	slices.Sort(missing)
 	return shares, missing
 }

@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/service/internal/fanout"
 )
 
 const (
@@ -61,15 +60,7 @@ type Page struct {
 
 // Read merges the lines of all nodes. It does not wait for new lines.
 func (l *Logs) Read(ctx context.Context, q Query) Page {
-	nodes := []string{l.cluster.NodeID()}
-	if !l.cluster.Standalone() {
-		for _, n := range l.cluster.Topology().Nodes {
-			if n.ID != nodes[0] && n.State != metadata.NodeRemoved {
-				nodes = append(nodes, n.ID)
-			}
-		}
-	}
-	return gather(ctx, q, nodes, func(ctx context.Context, node string, req readRequest) (readResponse, error) {
+	return gather(ctx, q, fanout.Nodes(l.cluster), func(ctx context.Context, node string, req readRequest) (readResponse, error) {
 		return cluster.AtNode(ctx, l.cluster, node, callRead, req)
 	})
 }
@@ -77,29 +68,24 @@ func (l *Logs) Read(ctx context.Context, q Query) Page {
 func gather(ctx context.Context, q Query, nodes []string, ask func(context.Context, string, readRequest) (readResponse, error)) Page {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
+	afterNs := func(node string) int64 { return max(q.After[node], q.SinceNs-1, 0) }
+	responses := fanout.Ask(ctx, nodes, func(node string) (readResponse, error) {
+		return ask(ctx, node, readRequest{Function: q.Function, AfterNs: afterNs(node), Limit: q.Limit})
+	})
 	page := Page{Positions: map[string]int64{}}
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, node := range nodes {
-		wg.Go(supervise.Func(ctx, func() {
-			afterNs := max(q.After[node], q.SinceNs-1, 0)
-			resp, err := ask(ctx, node, readRequest{Function: q.Function, AfterNs: afterNs, Limit: q.Limit})
-			mu.Lock()
-			defer mu.Unlock()
-			page.Positions[node] = afterNs
-			if err != nil {
-				page.Unreachable = append(page.Unreachable, node)
-				return
-			}
-			page.Omitted = page.Omitted || resp.OmittedNs > afterNs
-			for _, line := range resp.Lines {
-				page.Lines = append(page.Lines, NodeLine{line, node})
-				page.Positions[node] = line.TimeNs
-			}
-			page.keepNewest(q.Limit)
-		}))
+	for _, r := range responses {
+		page.Positions[r.Node] = afterNs(r.Node)
+		if r.Err != nil {
+			page.Unreachable = append(page.Unreachable, r.Node)
+			continue
+		}
+		page.Omitted = page.Omitted || r.Value.OmittedNs > afterNs(r.Node)
+		for _, line := range r.Value.Lines {
+			page.Lines = append(page.Lines, NodeLine{line, r.Node})
+			page.Positions[r.Node] = line.TimeNs
+		}
+		page.keepNewest(q.Limit)
 	}
-	wg.Wait()
 	slices.Sort(page.Unreachable)
 	return page
 }
