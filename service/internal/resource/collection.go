@@ -141,6 +141,11 @@ func (c *Collection[T]) list(ctx context.Context, prefix []byte, page Page) (fou
 // Create stores a new resource and returns it. If the name is taken, it returns the stored resource
 // if Definition.Repeats says so, and otherwise an error with stream.CodeInUse.
 func (c *Collection[T]) Create(ctx context.Context, of stream.Realm, name string, v *T) (*T, error) {
+	if c.def.Tags != nil {
+		if _, err := c.def.TagRules.Apply(nil, *c.def.Tags(v), nil); err != nil {
+			return nil, err
+		}
+	}
 	return c.Change(ctx, of, name, func(old *T, _ *kv.Txn) (*T, error) {
 		switch {
 		case old == nil:
@@ -161,6 +166,16 @@ func (c *Collection[T]) Update(ctx context.Context, of stream.Realm, name string
 		}
 		return v, edit(v)
 	})
+}
+
+// Tag removes some tags of a resource and then sets others. It needs Definition.Tags.
+func (c *Collection[T]) Tag(ctx context.Context, of stream.Realm, name string, set map[string]string, remove []string) error {
+	_, err := c.Update(ctx, of, name, func(v *T) (err error) {
+		field := c.def.Tags(v)
+		*field, err = c.def.TagRules.Apply(*field, set, remove)
+		return err
+	})
+	return err
 }
 
 // Delete deletes a resource, or returns an error with stream.CodeNotFound.

@@ -24,6 +24,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/domain/tags"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/stream"
@@ -39,6 +40,9 @@ type Definition[T any] struct {
 	NotFound, Exists ErrorFunc
 
 	Quota Quota
+	// Tags returns the field that holds a resource's tags, if it has any. Create and Tag apply TagRules.
+	Tags     func(*T) *map[string]string
+	TagRules tags.Rules
 	// Check rejects a resource that is about to be created or updated. It may add conditions to txn.
 	Check func(ctx context.Context, txn *kv.Txn, v *T) error
 	// Repeats makes Create idempotent. It reports whether the request to create v is a repetition of

@@ -15,6 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/tags"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
@@ -23,9 +24,10 @@ import (
 )
 
 type note struct {
-	Text  string `json:"text"`
-	Token string `json:"token,omitempty"`
-	Count int    `json:"count,omitempty"`
+	Text  string            `json:"text"`
+	Token string            `json:"token,omitempty"`
+	Count int               `json:"count,omitempty"`
+	Tags  map[string]string `json:"tags,omitempty"`
 }
 
 var (
@@ -144,6 +146,22 @@ func TestErrorsChangeNothing(t *testing.T) {
 		_, err = c.Update(ctx, home, "a", func(*note) error { return ErrUnchanged })
 		f.equal(err, nil)
 		f.equal(f.rows(), before)
+	})
+}
+
+func TestTags(t *testing.T) {
+	simulate(t, func(ctx context.Context, f *fixture) {
+		c := f.notes(Definition[note]{Tags: func(n *note) *map[string]string { return &n.Tags }, TagRules: tags.Rules{Check: tags.NoControlCharacters}})
+		_, err := c.Create(ctx, home, "a", &note{Tags: map[string]string{"aws:k": "v"}})
+		f.fails(err, stream.CodeInvalidArgument, "reserved")
+		f.fails(c.Tag(ctx, home, "a", nil, nil), stream.CodeNotFound, "Note a does not exist.")
+		f.create(c, home, "a")
+		f.Must(c.Tag(ctx, home, "a", map[string]string{"k": "1", "l": "2"}, nil))
+		f.Must(c.Tag(ctx, home, "a", map[string]string{"m": "3"}, []string{"k", "unknown"}))
+		f.fails(c.Tag(ctx, home, "a", map[string]string{"n": "\n"}, []string{"l"}), stream.CodeInvalidArgument, "control character")
+		n, err := c.Get(ctx, home, "a")
+		f.Must(err)
+		f.equal(fmt.Sprint(n.Tags), "map[l:2 m:3]")
 	})
 }
 

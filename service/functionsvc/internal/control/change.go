@@ -8,14 +8,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/runnel-io/runnel/internal/domain/tags"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
 
 const maxEnvironmentBytes = 4 << 10
-
-var tagRules = tags.Rules{TooMany: func(n int) error { return between("The number of tags", n, 0, tags.MaxCount) }}
 
 // Change lists what to set. A nil field keeps the current value, or the default of a new function.
 type Change struct {
@@ -49,7 +46,7 @@ func (c *Change) apply(f *store.Function) (err error) {
 	if c.Environment != nil {
 		f.Environment = c.Environment
 	}
-	f.Tags, err = tagRules.Apply(f.Tags, c.Tags, nil)
+	f.Tags, err = store.TagRules.Apply(f.Tags, c.Tags, nil)
 	return err
 }
 

@@ -195,14 +195,6 @@ func (m *Manager) SetConcurrency(ctx context.Context, ref store.Ref, limit *int)
 	})
 }
 
-// Tag removes some tags of a function and then sets others.
-func (m *Manager) Tag(ctx context.Context, ref store.Ref, set map[string]string, remove []string) error {
-	return m.modify(ctx, ref, func(f *store.Function) (_ *store.Function, err error) {
-		f.Tags, err = tagRules.Apply(f.Tags, set, remove)
-		return f, err
-	})
-}
-
 // modify is store.Store.Update for a function that must exist.
 func (m *Manager) modify(ctx context.Context, ref store.Ref, change func(*store.Function) (*store.Function, error)) error {
 	defer m.invoker.Refresh(ctx, ref)

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/internal/lib/origin"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/control"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
@@ -88,7 +90,7 @@ func named(handle func(context.Context, *awsapi.Request, store.Ref) (shape.Reply
 	return func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 		ref, err := functionOf(r)
 		if err == nil {
-			err = rejectUnsupported(r.Struct, "")
+			err = rejectUnsupported(r.Struct)
 		}
 		if err != nil {
 			return nil, err
@@ -98,17 +100,10 @@ func named(handle func(context.Context, *awsapi.Request, store.Ref) (shape.Reply
 }
 
 // rejectUnsupported accepts empty values of unsupported members, which deployment tools send.
-func rejectUnsupported(in shape.Struct, path string) error {
-	for i, m := range in.Shape.Members {
-		switch v := in.At(i); {
-		case !v.Set:
-		case m.Missing && (m.Shape.Kind == shape.Structure || v.Num != 0 || len(v.Bytes) > 0):
-			return invalid("Runnel does not support %s%s.", path, m.Name)
-		case m.Shape.Kind == shape.Structure:
-			if err := rejectUnsupported(in.Inner(m.Name), path+m.Name+"."); err != nil {
-				return err
-			}
-		}
+func rejectUnsupported(in shape.Struct) error {
+	empty := func(k shape.Kind, v shape.Value) bool { return k != shape.Structure && v.Num == 0 && len(v.Bytes) == 0 }
+	if path := shapes.FindUnsupported(in, empty); path != nil {
+		return invalid("Runnel does not support %s.", strings.Join(path, "."))
 	}
 	return nil
 }

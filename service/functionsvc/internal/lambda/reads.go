@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 
@@ -85,7 +86,7 @@ func (a *API) describe(r *awsapi.Request, f *store.Function) shape.Reply {
 }
 
 func (a *API) list(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-	if err := cmp.Or(a.checkHost(r), rejectUnsupported(r.Struct, "")); err != nil {
+	if err := cmp.Or(a.checkHost(r), rejectUnsupported(r.Struct)); err != nil {
 		return nil, err
 	}
 	all, next, err := a.Store.List(ctx, r.Caller.Realm, r.Text("Marker"), int(r.Int("MaxItems", store.MaxPage)))
@@ -99,14 +100,8 @@ func (a *API) list(ctx context.Context, r *awsapi.Request) (shape.Reply, error) 
 		suffix = latestSuffix
 	}
 	return func(o shape.Out) {
-		o.List("Functions", func(o shape.Out) {
-			for _, f := range all {
-				o.Item(configuration(f, suffix))
-			}
-		})
-		if next != "" {
-			o.Text("NextMarker", next)
-		}
+		shapes.WriteList(o, "Functions", all, func(o shape.Out, f *store.Function) { configuration(f, suffix)(o) })
+		shapes.WriteText(o, "NextMarker", next)
 	}, err
 }
 

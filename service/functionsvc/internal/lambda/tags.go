@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -29,11 +30,7 @@ func (a *API) tags() []awsapi.Operation {
 			}),
 		operation("UntagResource", "DELETE", http.StatusNoContent, "Removes tags.", members{{Name: "tagKeys", Shape: texts, Required: true}},
 			func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-				var keys []string
-				for _, key := range r.Get("tagKeys").Items {
-					keys = append(keys, string(key.Bytes))
-				}
-				return nil, a.changeTags(ctx, r, nil, keys)
+				return nil, a.changeTags(ctx, r, nil, shapes.Texts(r.Get("tagKeys")))
 			}),
 		operation("ListTags", "GET", http.StatusOK, "Returns a resource's tags.", nil, a.listTags),
 	}
@@ -58,7 +55,7 @@ func (a *API) changeTags(ctx context.Context, r *awsapi.Request, set map[string]
 	case function == nil:
 		return a.Mappings.Tag(ctx, arn, set, remove)
 	default:
-		return a.Control.Tag(ctx, *function, set, remove)
+		return a.Store.Tag(ctx, *function, set, remove)
 	}
 }
 
@@ -67,8 +64,8 @@ func (a *API) listTags(ctx context.Context, r *awsapi.Request) (shape.Reply, err
 	case err != nil:
 		return nil, err
 	case function == nil:
-		tags, err := a.Mappings.Tags(ctx, arn)
-		return func(o shape.Out) { writeMap(o, "Tags", tags) }, err
+		m, err := a.Mappings.Get(ctx, arn)
+		return func(o shape.Out) { writeMap(o, "Tags", m.Tags) }, err
 	default:
 		f, err := a.Store.Get(ctx, *function)
 		return func(o shape.Out) { writeMap(o, "Tags", f.Tags) }, err

@@ -83,13 +83,7 @@ type Mapping struct {
 	restored bool
 }
 
-var (
-	mappingARN = regexp.MustCompile(`^arn:aws:lambda:([a-z0-9-]+):(\d{12}):event-source-mapping:([0-9a-f-]{36})$`)
-	streamARN  = regexp.MustCompile(`^arn:aws:kinesis:([a-z0-9-]+):(\d{12}):stream/([\w.-]{1,128})(?:/consumer/[\w.-]{1,128}:[1-9]\d{0,18})?$`)
-)
-
-// IsARN reports whether text is the ARN of a mapping.
-func IsARN(text string) bool { return mappingARN.MatchString(text) }
+var streamARN = regexp.MustCompile(`^arn:aws:kinesis:([a-z0-9-]+):(\d{12}):stream/([\w.-]{1,128})(?:/consumer/[\w.-]{1,128}:[1-9]\d{0,18})?$`)
 
 // ARN returns the ARN of a mapping, which need not exist.
 func ARN(realm stream.Realm, id string) string {

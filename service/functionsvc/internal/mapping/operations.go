@@ -3,7 +3,6 @@ package mapping
 import (
 	"context"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
@@ -56,7 +56,7 @@ func requestedARN(in *awsapi.Request) string { return ARN(in.Caller.Realm, in.Te
 
 func (r *Registry) serveCreate(ctx context.Context, in *awsapi.Request) (shape.Reply, error) {
 	spec := Spec{
-		Settings: Defaults(store.Ref{}), StreamARN: in.Text("EventSourceArn"), Tags: map[string]string{},
+		Settings: Defaults(store.Ref{}), StreamARN: in.Text("EventSourceArn"), Tags: shapes.TextMap(in.Get("Tags")),
 		Start: in.Text("StartingPosition"), StartMs: in.Int("StartingPositionTimestamp", 0),
 	}
 	if err := readSettings(in, &spec.Settings); err != nil {
@@ -64,9 +64,6 @@ func (r *Registry) serveCreate(ctx context.Context, in *awsapi.Request) (shape.R
 	}
 	if in.Has("StartingPositionTimestamp") != (spec.Start == AtTimestamp) {
 		return nil, invalid("StartingPositionTimestamp is required with AT_TIMESTAMP, and not allowed otherwise.")
-	}
-	for entry := range slices.Chunk(in.Get("Tags").Items, 2) {
-		spec.Tags[string(entry[0].Bytes)] = string(entry[1].Bytes)
 	}
 	if len(spec.Tags) > 0 {
 		if err := in.Authorize("lambda:TagResource", ARN(in.Caller.Realm, "*")); err != nil {
@@ -109,18 +106,14 @@ func (r *Registry) serveList(ctx context.Context, in *awsapi.Request) (_ shape.R
 		return nil, invalid("Marker must be the NextMarker of an earlier response.")
 	}
 	all, err := r.List(ctx, function)
-	all = slices.DeleteFunc(all, func(m *Mapping) bool {
-		return m.Function.Realm != in.Caller.Realm || m.UUID <= marker || source != "" && m.StreamARN != source
+	page, more := shapes.Page(all, min(maxPageSize, in.Int("MaxItems", maxPageSize)), func(m *Mapping) bool {
+		return m.Function.Realm == in.Caller.Realm && m.UUID > marker && (source == "" || m.StreamARN == source)
 	})
-	page := r.describe(ctx, all[:min(len(all), maxPageSize, int(in.Int("MaxItems", maxPageSize)))]...)
+	replies := r.describe(ctx, page...)
 	return func(o shape.Out) {
-		o.List("EventSourceMappings", func(o shape.Out) {
-			for _, item := range page {
-				o.Item(item)
-			}
-		})
-		if len(page) < len(all) {
-			o.Text("NextMarker", all[len(page)-1].UUID)
+		shapes.WriteList(o, "EventSourceMappings", replies, func(o shape.Out, reply shape.Reply) { reply(o) })
+		if more {
+			o.Text("NextMarker", page[len(page)-1].UUID)
 		}
 	}, err
 }

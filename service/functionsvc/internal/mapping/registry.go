@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/google/uuid"
 
@@ -46,8 +44,6 @@ type Registry struct {
 	cfg    Config
 	broker *broker.Broker
 	rows   *resource.Collection[Mapping]
-
-	changed atomic.Pointer[<-chan struct{}]
 }
 
 // New returns a Registry and registers its peer call.
@@ -56,7 +52,6 @@ func New(cfg Config) *Registry {
 	def := definition(r.clusterID)
 	def.Check = r.check
 	r.rows = resource.New(cfg.Env, def)
-	r.changed.Store(new(r.rows.Changed()))
 	return r
 }
 
@@ -68,9 +63,6 @@ func definition(cluster func() string) resource.Definition[Mapping] {
 		Global: true, ChangesKey: "revision", EmptyMarker: true, ChangesCall: "mapping.changed",
 	}}
 }
-
-// Changed returns a channel that is closed after any change since the previous call.
-func (r *Registry) Changed() <-chan struct{} { return *r.changed.Swap(new(r.rows.Changed())) }
 
 // Watch calls changed with the result of All after each change, until ctx ends.
 func (r *Registry) Watch(ctx context.Context, changed func([]*Mapping)) { r.rows.Watch(ctx, changed) }
@@ -135,9 +127,6 @@ func (r *Registry) modify(ctx context.Context, arn string, edit func(*Mapping) e
 		if !m.named(arn) {
 			return nil, notFound(arn)
 		}
-		if m.Tags == nil {
-			m.Tags = map[string]string{}
-		}
 		return m, edit(m)
 	})
 }
@@ -168,15 +157,6 @@ func (r *Registry) List(ctx context.Context, function store.Ref) ([]*Mapping, er
 	return slices.DeleteFunc(slices.Clone(all), func(m *Mapping) bool {
 		return m.Deleted || m.Function.Realm != function.Realm || function.Name != "" && m.Function != function
 	}), err
-}
-
-// Tags returns the tags of the mapping with an ARN.
-func (r *Registry) Tags(ctx context.Context, arn string) (map[string]string, error) {
-	m, err := r.Get(ctx, arn)
-	if err != nil {
-		return nil, err
-	}
-	return maps.Clone(m.Tags), nil
 }
 
 // Tag removes some tags of a mapping and then sets others.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/domain/tags"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
@@ -32,10 +33,16 @@ type Store struct {
 	limit     usage
 }
 
+// TagRules are the rules for the tags of functions.
+var TagRules = tags.Rules{TooMany: func(n int) error {
+	return stream.Errorf(stream.CodeInvalidArgument, "The number of tags is %d, but must be between 0 and %d.", n, tags.MaxCount)
+}}
+
 var functions = resource.Definition[Function]{
 	Partition: "functions", Kind: "function",
 	NotFound: func(of stream.Realm, name string) error { return Ref{of, name}.NotFound() },
-	Layout:   resource.Layout[Function]{Parts: []string{kv.SecretPrefix + "environment"}, Encode: encode, Decode: decode},
+	Tags:     func(f *Function) *map[string]string { return &f.Tags }, TagRules: TagRules,
+	Layout: resource.Layout[Function]{Parts: []string{kv.SecretPrefix + "environment"}, Encode: encode, Decode: decode},
 }
 
 // New returns a Store. It writes nothing until the first upload.
@@ -73,6 +80,11 @@ func decode(rows []kv.Item) (*Function, error) {
 // Get returns the current definition of a function, or an error with stream.CodeNotFound.
 func (s *Store) Get(ctx context.Context, ref Ref) (*Function, error) {
 	return s.functions.Get(ctx, ref.Realm, ref.Name)
+}
+
+// Tag removes some tags of a function and then sets others.
+func (s *Store) Tag(ctx context.Context, ref Ref, set map[string]string, remove []string) error {
+	return s.functions.Tag(ctx, ref.Realm, ref.Name, set, remove)
 }
 
 // List returns a realm's functions whose names follow after. next is the value of after for the

@@ -8,13 +8,13 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/querysvc/internal/execution"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
@@ -82,19 +82,14 @@ func complete(op *awsapi.Operation) {
 	}
 }
 
+// rejectUnsupported accepts an unsupported boolean that is false.
 func rejectUnsupported(in shape.Struct) error {
-	for _, m := range in.Shape.Members {
-		switch v := in.Get(m.Name); {
-		case !v.Set || m.Shape.Kind == shape.Boolean && v.Num == 0:
-		case m.Missing:
-			return invalid("Runnel does not support %s.%s.", in.Shape.Name, m.Name)
-		case m.Shape.Kind == shape.Structure:
-			if err := rejectUnsupported(in.Inner(m.Name)); err != nil {
-				return err
-			}
-		}
+	path := shapes.FindUnsupported(in, func(k shape.Kind, v shape.Value) bool { return k == shape.Boolean && v.Num == 0 })
+	if path == nil {
+		return nil
 	}
-	return nil
+	path = slices.Insert(path, 0, in.Shape.Name)
+	return invalid("Runnel does not support %s.%s.", path[len(path)-2], path[len(path)-1])
 }
 
 func invalid(format string, args ...any) error {
@@ -157,7 +152,7 @@ type batch struct{ ids, found, id string }
 // get looks up each ID of a request. IDs that do not exist or are denied are reported as unprocessed.
 func (b batch) get(r *awsapi.Request, lookUp func(id string) (shape.Reply, error)) (shape.Reply, error) {
 	var found, unprocessed []shape.Reply
-	for _, id := range texts(r.Get(b.ids)) {
+	for _, id := range shapes.Texts(r.Get(b.ids)) {
 		reply, err := lookUp(id)
 		if err == nil {
 			found = append(found, reply)
@@ -175,16 +170,9 @@ func (b batch) get(r *awsapi.Request, lookUp func(id string) (shape.Reply, error
 	}
 	return func(o shape.Out) {
 		write := func(o shape.Out, reply shape.Reply) { reply(o) }
-		writeList(o, b.found, found, write)
-		writeList(o, "Unprocessed"+b.ids, unprocessed, write)
+		shapes.WriteList(o, b.found, found, write)
+		shapes.WriteList(o, "Unprocessed"+b.ids, unprocessed, write)
 	}, nil
-}
-
-func texts(list shape.Value) (all []string) {
-	for _, item := range list.Items {
-		all = append(all, string(item.Bytes))
-	}
-	return all
 }
 
 var errNextToken = invalid("The NextToken is not valid.")
@@ -213,36 +201,13 @@ func paged(list func(context.Context, *awsapi.Request, kvdoc.Page) (shape.Reply,
 }
 
 func writeNextToken(o shape.Out, next string) {
-	writeIfSet(o, "NextToken", base64.RawURLEncoding.EncodeToString([]byte(next)))
+	shapes.WriteText(o, "NextToken", base64.RawURLEncoding.EncodeToString([]byte(next)))
 }
 
 func empty(shape.Out) {}
-
-func writeIfSet(o shape.Out, name, value string) {
-	if value != "" {
-		o.Text(name, value)
-	}
-}
 
 func writeTimeIfSet(o shape.Out, name string, ms int64) {
 	if ms != 0 {
 		o.Time(name, ms)
 	}
-}
-
-func writeList[T any](o shape.Out, name string, items []T, write func(shape.Out, T)) {
-	o.List(name, func(o shape.Out) {
-		for _, item := range items {
-			o.Item(func(o shape.Out) { write(o, item) })
-		}
-	})
-}
-
-func writeMap(o shape.Out, name string, m map[string]string) {
-	o.Struct(name, func(o shape.Out) {
-		for _, key := range slices.Sorted(maps.Keys(m)) {
-			o.Key(key)
-			o.Encoder.Text(m[key])
-		}
-	})
 }

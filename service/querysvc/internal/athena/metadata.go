@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/internal/lib/namepattern"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 )
@@ -81,7 +82,7 @@ func (a *api) listDatabases(ctx context.Context, r *awsapi.Request, page kvdoc.P
 		databases, err = deny.Filter(r.Authorize, databases, func(d *catalog.Database) string { return catalog.ARN(r.Caller.Realm, d.Name, "") }, deny.SeeDatabase...)
 	}
 	databases, next := cutPage(databases, page, func(d catalog.Database) string { return d.Name })
-	return func(o shape.Out) { writeList(o, "DatabaseList", databases, writeDatabase) }, next, err
+	return func(o shape.Out) { shapes.WriteList(o, "DatabaseList", databases, writeDatabase) }, next, err
 }
 
 func (a *api) getDatabase(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -108,7 +109,7 @@ func (a *api) listTables(ctx context.Context, r *awsapi.Request, page kvdoc.Page
 	}
 	tables = slices.DeleteFunc(tables, func(t catalog.Table) bool { return !pattern.MatchString(t.Name) })
 	tables, next := cutPage(tables, page, func(t catalog.Table) string { return t.Name })
-	return func(o shape.Out) { writeList(o, "TableMetadataList", tables, writeTable) }, next, err
+	return func(o shape.Out) { shapes.WriteList(o, "TableMetadataList", tables, writeTable) }, next, err
 }
 
 func (a *api) getTable(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -140,8 +141,8 @@ func describeCatalog(nameMember string) shape.Reply {
 
 func writeDatabase(o shape.Out, d catalog.Database) {
 	o.Text("Name", d.Name)
-	writeIfSet(o, "Description", d.Description)
-	writeMap(o, "Parameters", d.Parameters)
+	shapes.WriteText(o, "Description", d.Description)
+	shapes.WriteMap(o, "Parameters", d.Parameters)
 }
 
 // writeTable writes a table as Athena does, with its storage descriptor flattened into Parameters.
@@ -164,13 +165,13 @@ func writeTable(o shape.Out, t catalog.Table) {
 	o.Time("CreateTime", t.CreateTime)
 	writeTimeIfSet(o, "LastAccessTime", t.LastAccessTime)
 	o.Text("TableType", cmp.Or(t.TableType, "EXTERNAL_TABLE"))
-	writeList(o, "Columns", storage.Columns, writeColumn)
-	writeList(o, "PartitionKeys", t.PartitionKeys, writeColumn)
-	writeMap(o, "Parameters", parameters)
+	shapes.WriteList(o, "Columns", storage.Columns, writeColumn)
+	shapes.WriteList(o, "PartitionKeys", t.PartitionKeys, writeColumn)
+	shapes.WriteMap(o, "Parameters", parameters)
 }
 
 func writeColumn(o shape.Out, c catalog.Column) {
 	o.Text("Name", c.Name)
 	o.Text("Type", c.Type)
-	writeIfSet(o, "Comment", c.Comment)
+	shapes.WriteText(o, "Comment", c.Comment)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"
 	"github.com/runnel-io/runnel/stream"
@@ -94,7 +95,7 @@ func describeNamedQuery(q *workgroup.NamedQuery) shape.Reply {
 		o.Text("NamedQueryId", q.ID)
 		o.Text("WorkGroup", q.WorkGroup)
 		o.Text("Name", q.Name)
-		writeIfSet(o, "Description", q.Description)
+		shapes.WriteText(o, "Description", q.Description)
 		o.Text("Database", q.Database)
 		o.Text("QueryString", q.SQL)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/querysvc/internal/execution"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
@@ -79,7 +80,7 @@ func (a *api) startQuery(ctx context.Context, r *awsapi.Request) (shape.Reply, e
 		WorkGroup: groupOf(r), Token: r.Text(requestToken.Name),
 		Request: executor.Request{
 			Caller: callerOf(r), Database: names.Text("Database"), SQL: r.Text("QueryString"),
-			Parameters: texts(r.Get("ExecutionParameters")), OutputLocation: outputLocation(result),
+			Parameters: shapes.Texts(r.Get("ExecutionParameters")), OutputLocation: outputLocation(result),
 		},
 	})
 	return func(o shape.Out) { o.Text(queryID.Name, id) }, err
@@ -122,23 +123,23 @@ func (a *api) describeQuery(q *execution.Record) shape.Reply {
 		o.Text(queryID.Name, q.ID)
 		o.Text("Query", q.SQL)
 		o.Text("WorkGroup", q.WorkGroup)
-		writeIfSet(o, "StatementType", q.Type)
-		writeIfSet(o, "SubstatementType", q.Substatement)
+		shapes.WriteText(o, "StatementType", q.Type)
+		shapes.WriteText(o, "SubstatementType", q.Substatement)
 		if len(q.Parameters) > 0 {
 			o.Texts("ExecutionParameters", q.Parameters...)
 		}
 		o.Struct("EngineVersion", describeEngine(engineName))
-		o.Struct("ResultConfiguration", func(o shape.Out) { writeIfSet(o, "OutputLocation", q.Output) })
+		o.Struct("ResultConfiguration", func(o shape.Out) { shapes.WriteText(o, "OutputLocation", q.Output) })
 		o.Struct("ManagedQueryResultsConfiguration", func(o shape.Out) { o.Bool("Enabled", q.Output == "") })
 		o.Struct("QueryExecutionContext", func(o shape.Out) {
-			writeIfSet(o, "Database", q.Database)
+			shapes.WriteText(o, "Database", q.Database)
 			o.Text("Catalog", strings.ToLower(catalogName))
 		})
 		o.Struct("Status", func(o shape.Out) { writeStatus(o, q) })
 		o.Struct("Statistics", func(o shape.Out) {
 			timeline(o)
 			o.Int("DataScannedInBytes", q.ScannedBytes)
-			writeIfSet(o, "DataManifestLocation", q.Manifest)
+			shapes.WriteText(o, "DataManifestLocation", q.Manifest)
 			o.Struct("ResultReuseInformation", func(o shape.Out) { o.Bool("ReusedPreviousResult", false) })
 		})
 	}

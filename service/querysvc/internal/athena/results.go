@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/querysvc/internal/execution"
 	"github.com/runnel-io/runnel/service/querysvc/internal/results"
 )
@@ -96,8 +97,8 @@ func (a *api) getResults(ctx context.Context, r *awsapi.Request) (shape.Reply, e
 	return func(o shape.Out) {
 		o.Int("UpdateCount", q.WrittenRows)
 		o.Struct("ResultSet", func(o shape.Out) {
-			writeList(o, "Rows", page.rows, func(o shape.Out, row [][]byte) { writeList(o, "Data", row, writeDatum) })
-			o.Struct("ResultSetMetadata", func(o shape.Out) { writeList(o, "ColumnInfo", page.columns, writeColumnInfo) })
+			shapes.WriteList(o, "Rows", page.rows, func(o shape.Out, row [][]byte) { shapes.WriteList(o, "Data", row, writeDatum) })
+			o.Struct("ResultSetMetadata", func(o shape.Out) { shapes.WriteList(o, "ColumnInfo", page.columns, writeColumnInfo) })
 		})
 		if page.more {
 			writeNextToken(o, tokenPrefix+strconv.FormatInt(page.offset, 10))

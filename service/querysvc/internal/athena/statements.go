@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"
 )
@@ -68,7 +69,7 @@ func (a *api) listStatements(ctx context.Context, r *awsapi.Request, page kvdoc.
 		return nil, "", err
 	}
 	statements, next, err := a.groups.Statements(ctx, r.Caller.Realm, groupOf(r), page)
-	return func(o shape.Out) { writeList(o, "PreparedStatements", statements, writeStatementSummary) }, next, err
+	return func(o shape.Out) { shapes.WriteList(o, "PreparedStatements", statements, writeStatementSummary) }, next, err
 }
 
 func (a *api) describeStatement(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
@@ -78,7 +79,7 @@ func (a *api) describeStatement(ctx context.Context, r *awsapi.Request, name str
 		writeStatementSummary(o, s)
 		o.Text("WorkGroupName", group)
 		o.Text("QueryStatement", s.SQL)
-		writeIfSet(o, "Description", s.Description)
+		shapes.WriteText(o, "Description", s.Description)
 	}, err
 }
 

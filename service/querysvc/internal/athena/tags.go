@@ -2,12 +2,11 @@ package athena
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"
 )
 
@@ -26,58 +25,47 @@ func taggedGroup(r *awsapi.Request) (string, error) {
 	return name, nil
 }
 
-func taggedARN(r *awsapi.Request) (string, error) {
-	name, err := taggedGroup(r)
-	return workgroup.ARN(r.Caller.Realm, name), err
-}
-
-func (a *api) tagOperations() []awsapi.Operation {
-	notFound := []string{awsapi.CodeResourceNotFound}
-	return []awsapi.Operation{{
-		Name: "TagResource", Route: "POST /tags/{ResourceARN}", Doc: "Adds or replaces tags of a workgroup.",
-		Input: input(resourceARN, required("Tags", tagList, "the tags")), Errors: notFound, Resource: taggedARN, Handle: a.changeTags(addTags),
-	}, {
-		Name: "UntagResource", Route: "DELETE /tags/{ResourceARN}", Doc: "Removes tags from a workgroup.",
-		Input: input(resourceARN, required("TagKeys", list(identifier, 0, 50), "the tags' names")), Errors: notFound, Resource: taggedARN, Handle: a.changeTags(removeTags),
-	}, {
-		Name: "ListTagsForResource", Route: "GET /tags/{ResourceARN}", Doc: "Returns all tags of a workgroup in one page.",
-		Input: input(resourceARN), Errors: notFound, Resource: taggedARN, Handle: a.listTags,
-	}}
-}
-
-func addTags(r *awsapi.Request, g *workgroup.WorkGroup) error {
-	set := map[string]string{}
-	for _, tag := range r.List("Tags") {
-		set[tag.Text("Key")] = tag.Text("Value")
+// tagOperation completes an operation that names its workgroup by ARN.
+func tagOperation(op awsapi.Operation, handle func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error)) awsapi.Operation {
+	op.Errors = []string{awsapi.CodeResourceNotFound}
+	op.Resource = func(r *awsapi.Request) (string, error) {
+		name, err := taggedGroup(r)
+		return workgroup.ARN(r.Caller.Realm, name), err
 	}
-	return g.Tag(set, nil)
-}
-
-func removeTags(r *awsapi.Request, g *workgroup.WorkGroup) error {
-	return g.Tag(nil, texts(r.Get("TagKeys")))
-}
-
-func (a *api) changeTags(change func(*awsapi.Request, *workgroup.WorkGroup) error) func(context.Context, *awsapi.Request) (shape.Reply, error) {
-	return func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+	op.Handle = func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 		name, err := taggedGroup(r)
 		if err != nil {
 			return nil, err
 		}
-		_, err = a.groups.Update(ctx, r.Caller.Realm, name, func(g *workgroup.WorkGroup) error { return change(r, g) })
-		return empty, err
+		return handle(ctx, r, name)
 	}
+	return op
 }
 
-func (a *api) listTags(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-	name, err := taggedGroup(r)
-	if err != nil {
-		return nil, err
+func (a *api) tagOperations() []awsapi.Operation {
+	return []awsapi.Operation{tagOperation(awsapi.Operation{
+		Name: "TagResource", Route: "POST /tags/{ResourceARN}", Doc: "Adds or replaces tags of a workgroup.",
+		Input: input(resourceARN, required("Tags", tagList, "the tags")),
+	}, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
+		return empty, a.groups.Tag(ctx, r.Caller.Realm, name, readTags(r), nil)
+	}), tagOperation(awsapi.Operation{
+		Name: "UntagResource", Route: "DELETE /tags/{ResourceARN}", Doc: "Removes tags from a workgroup.",
+		Input: input(resourceARN, required("TagKeys", list(identifier, 0, 50), "the tags' names")),
+	}, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
+		return empty, a.groups.Tag(ctx, r.Caller.Realm, name, nil, shapes.Texts(r.Get("TagKeys")))
+	}), tagOperation(awsapi.Operation{
+		Name: "ListTagsForResource", Route: "GET /tags/{ResourceARN}", Doc: "Returns all tags of a workgroup in one page.",
+		Input: input(resourceARN),
+	}, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
+		g, err := a.groups.Get(ctx, r.Caller.Realm, name)
+		return func(o shape.Out) { shapes.WriteTags(o, g.Tags) }, err
+	})}
+}
+
+func readTags(r *awsapi.Request) map[string]string {
+	tags := map[string]string{}
+	for _, tag := range r.List("Tags") {
+		tags[tag.Text("Key")] = tag.Text("Value")
 	}
-	g, err := a.groups.Get(ctx, r.Caller.Realm, name)
-	return func(o shape.Out) {
-		writeList(o, "Tags", slices.Sorted(maps.Keys(g.Tags)), func(o shape.Out, key string) {
-			o.Text("Key", key)
-			o.Text("Value", g.Tags[key])
-		})
-	}, err
+	return tags
 }

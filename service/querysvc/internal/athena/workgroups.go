@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"
@@ -72,7 +73,7 @@ func (a *api) workGroupOperations() []awsapi.Operation {
 		Handle: paged(func(ctx context.Context, r *awsapi.Request, page kvdoc.Page) (shape.Reply, string, error) {
 			groups, next, err := a.groups.List(ctx, r.Caller.Realm, page)
 			return func(o shape.Out) {
-				writeList(o, "WorkGroups", groups, func(o shape.Out, g *workgroup.WorkGroup) {
+				shapes.WriteList(o, "WorkGroups", groups, func(o shape.Out, g *workgroup.WorkGroup) {
 					writeWorkGroup(o, g)
 					o.Struct("EngineVersion", describeEngine(g.SelectedEngine))
 				})
@@ -98,7 +99,7 @@ func (a *api) workGroupOperations() []awsapi.Operation {
 		Handle: paged(func(_ context.Context, _ *awsapi.Request, page kvdoc.Page) (shape.Reply, string, error) {
 			names, next := cutPage([]string{autoEngine, engineName}, page, func(name string) string { return name })
 			return func(o shape.Out) {
-				writeList(o, "EngineVersions", names, func(o shape.Out, name string) { describeEngine(name)(o) })
+				shapes.WriteList(o, "EngineVersions", names, func(o shape.Out, name string) { describeEngine(name)(o) })
 			}, next, nil
 		}),
 	}}
@@ -109,10 +110,7 @@ func (a *api) createWorkGroup(ctx context.Context, r *awsapi.Request) (shape.Rep
 	if g.Name == "." || g.Name == ".." {
 		return nil, invalid("A workgroup cannot be named %q, because no URL path could name it.", g.Name)
 	}
-	if err := addTags(r, g); err != nil {
-		return nil, err
-	}
-	if len(g.Tags) > 0 {
+	if g.Tags = readTags(r); len(g.Tags) > 0 {
 		if err := r.Authorize("athena:TagResource", workgroup.ARN(r.Caller.Realm, g.Name)); err != nil {
 			return nil, err
 		}
@@ -219,8 +217,8 @@ func writeWorkGroup(o shape.Out, g *workgroup.WorkGroup) {
 func writeConfiguration(o shape.Out, g *workgroup.WorkGroup) {
 	if g.OutputLocation+g.BucketOwner+g.ACL != "" {
 		o.Struct("ResultConfiguration", func(o shape.Out) {
-			writeIfSet(o, "OutputLocation", g.OutputLocation)
-			writeIfSet(o, "ExpectedBucketOwner", g.BucketOwner)
+			shapes.WriteText(o, "OutputLocation", g.OutputLocation)
+			shapes.WriteText(o, "ExpectedBucketOwner", g.BucketOwner)
 			if g.ACL != "" {
 				o.Struct("AclConfiguration", func(o shape.Out) { o.Text("S3AclOption", g.ACL) })
 			}

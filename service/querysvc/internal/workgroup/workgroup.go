@@ -67,16 +67,6 @@ func (g *WorkGroup) Location(requested string) string {
 	return requested
 }
 
-var tagRules = tags.Rules{TooMany: func(int) error {
-	return stream.Errorf(stream.CodeInvalidArgument, "A workgroup can have at most %d tags.", tags.MaxCount)
-}}
-
-// Tag removes some tags and then sets others.
-func (g *WorkGroup) Tag(set map[string]string, remove []string) (err error) {
-	g.Tags, err = tagRules.Apply(g.Tags, set, remove)
-	return err
-}
-
 func (g *WorkGroup) check() error {
 	switch {
 	case g.ManagedResults && g.OutputLocation != "":
@@ -98,6 +88,10 @@ var workGroups = resource.Definition[WorkGroup]{
 	},
 	Quota: resource.Quota{Limit: maxWorkGroups, Exceeded: func(stream.Realm, string) error {
 		return stream.Errorf(stream.CodeInvalidArgument, "An account can create at most %d workgroups in a region.", maxWorkGroups)
+	}},
+	Tags: func(g *WorkGroup) *map[string]string { return &g.Tags },
+	TagRules: tags.Rules{TooMany: func(int) error {
+		return stream.Errorf(stream.CodeInvalidArgument, "A workgroup can have at most %d tags.", tags.MaxCount)
 	}},
 	Check: func(_ context.Context, _ *kv.Txn, g *WorkGroup) error { return g.check() },
 	Builtin: func(name string) *WorkGroup {
