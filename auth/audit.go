@@ -89,7 +89,7 @@ var dataActions = []string{
 // Covers reports whether a call is logged. actions are separated by commas. exempt means that the
 // operation has asked not to be logged, which does not apply to data access from the web console.
 func (a *Audit) Covers(by *Caller, actions string, exempt bool) bool {
-	if a != nil && by.console {
+	if a != nil && by.via == viaConsole {
 		for action := range strings.SplitSeq(actions, ",") {
 			if slices.Contains(dataActions, action) {
 				return true
@@ -121,8 +121,8 @@ func (a *Audit) Write(at time.Time, by *Caller, c Call) {
 		slog.String("account", by.Account), slog.String("user", by.User[:min(len(by.User), longest)]), slog.String("region", by.Region),
 		slog.String("from", by.Source.String()), slog.String("request", c.Request),
 	)
-	if by.console {
-		line.AddAttrs(slog.String("via", "console"))
+	if by.via != "" {
+		line.AddAttrs(slog.String("via", by.via))
 	}
 	if unwritten > 0 {
 		line.AddAttrs(slog.Int("unwritten", unwritten))

@@ -17,6 +17,7 @@ import (
 const (
 	sessionLifetime = 12 * time.Hour
 	sessionVersion  = "1"
+	viaConsole      = "console"
 )
 
 var errNoSession = &Error{Code: CodeUnrecognized, Message: "You are not signed in, or your session has ended. Sign in with an access key."}
@@ -27,14 +28,16 @@ type Session struct {
 	Expires time.Time
 	// Operator lets the call use an operator method without a policy. Strict mode ignores it.
 	Operator bool
+	// Service is set if the session is not the console's, but that of a service which acts for Caller.
+	Service string
 }
 
 type sessionKey struct{}
 
-// WithSession returns the context of a call that the console makes for s. The APIs then take the
+// WithSession returns the context of a call that the console or a service makes for s. The APIs then take the
 // caller from s in place of a signature, and authorize it as usual.
 func WithSession(ctx context.Context, s Session) context.Context {
-	s.Caller.console = true
+	s.Caller.via = cmp.Or(s.Service, viaConsole)
 	return context.WithValue(ctx, sessionKey{}, &s)
 }
 
@@ -67,7 +70,7 @@ func sessionToken(id string, key Key, expiresSec int64) string {
 // cluster's own). The error is an *Error if the user must sign in. Outside strict mode the token is ignored.
 func (g *Guard) Session(r *http.Request, token, region string) (Session, error) {
 	s := Session{Caller: g.anonymous(r)}
-	s.Caller.console = true
+	s.Caller.via = viaConsole
 	if region != "" && !g.isRegion(region) {
 		return s, stream.Errorf(stream.CodeValidation, "invalid region %.100q: use a name such as eu-west-1", region)
 	}

@@ -101,7 +101,7 @@ type Caller struct {
 	Secure      bool // came through TLS
 
 	defaultOwner string // of resources whose ARN names no account; "" is the cluster's account
-	console      bool   // the call came through the web console
+	via          string // viaConsole or the name of a service, if the call came through a Session
 }
 
 // AsOwner returns c such that Authorize takes a resource whose ARN names no account, such as a bucket,

@@ -135,6 +135,7 @@ type Node struct {
 	registry   *prometheus.Registry
 	metrics    *observe.Log
 	servers    *servers
+	serviceEnv *service.Env
 	services   *service.Set
 	delivery   *deliverysvc.Service
 	queues     *queuesvc.Service

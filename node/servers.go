@@ -117,6 +117,11 @@ func (n *Node) withConsole(s *servers, aws http.Handler) http.Handler {
 
 func (n *Node) serveHTTP(s *servers) error {
 	l, log := n.cfg.HTTP, n.log.With("part", "awsapi")
+	h := admission.AWS(n.memory, awsapi.Config{
+		Services: n.services.AWS(), Logger: log, Stopping: s.stopping, CORSOrigins: n.cfg.CORSOrigins,
+		Guard: n.guard(), Audit: n.cfg.Audit, Observe: observe.NewRequests(n.registry).Answered, Trace: n.cfg.Trace,
+	})
+	n.serviceEnv.AWS.Connect(n.services.AWS(), h) // also without a listener
 	if l == nil {
 		return nil
 	}
@@ -126,10 +131,6 @@ func (n *Node) serveHTTP(s *servers) error {
 			return err
 		}
 	}
-	h := admission.AWS(n.memory, awsapi.Config{
-		Services: n.services.AWS(), Logger: log, Stopping: s.stopping, CORSOrigins: n.cfg.CORSOrigins,
-		Guard: n.guard(), Audit: n.cfg.Audit, Observe: observe.NewRequests(n.registry).Answered, Trace: n.cfg.Trace,
-	})
 	s.aws = awsapi.NewServer(s.counted(n.withConsole(s, h)), log)
 	if n.cfg.Auth != auth.Strict {
 		s.aws.BaseContext = origin.BaseContext

@@ -99,6 +99,7 @@ func (n *Node) openServices(context.Context) (err error) {
 		return err
 	}
 	env := n.env()
+	n.serviceEnv = env
 	all := n.listServices(env)
 	for _, open := range n.cfg.Services {
 		s := open(env)

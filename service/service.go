@@ -19,6 +19,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/awscall"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -47,6 +48,9 @@ type Env struct {
 	// It has every right, so a service must first authorize the user on whose behalf it acts.
 	// The node closes the client when the last Run and the last handler have returned.
 	Client func() (*client.Client, error)
+
+	// AWS calls the node's AWS operations with the rights of a caller. It cannot be used during Register.
+	AWS awscall.Client
 
 	// Memory has the shares of the node's heap. It is nil in tests without a node.
 	Memory *memory.Plan
