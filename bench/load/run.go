@@ -194,8 +194,9 @@ func sleep(ctx context.Context, d time.Duration) bool {
 func (r *run) atWill(ctx context.Context, caller int) {
 	sleep(ctx, r.Pace.Ramp*time.Duration(caller)/time.Duration(r.Callers))
 	for {
-		now := time.Now()
-		if end, known := r.end(ctx); known && !now.Before(end) {
+		end, known := r.end(ctx)
+		now := time.Now() // not earlier: the first caller to notice that ctx has ended sets the end to the present
+		if known && !now.Before(end) {
 			return
 		}
 		b := r.Source.Next(caller, now) // to make it is the caller's own time

@@ -378,3 +378,29 @@ func TestSendersHaveBounds(t *testing.T) {
 		}
 	})
 }
+
+// cancelling ends the load from within its first put.
+type cancelling struct {
+	ledger
+	cancel context.CancelFunc
+}
+
+func (c *cancelling) Ended(call *Call) {
+	c.ledger.Ended(call)
+	c.cancel()
+}
+
+// This test uses the real clock, which advances between two readings.
+func TestNoPutBeginsAfterCancellation(t *testing.T) {
+	for range 20 {
+		ctx, cancel := context.WithCancel(t.Context())
+		c := &cancelling{cancel: cancel}
+		err := Run(ctx, Config{
+			Putter: &slow{takes: func(int) time.Duration { return 0 }}, Source: Prepare(1, 1, uniform(10), Fixed(10), false, 1),
+			Recorder: c, Callers: 1, Batch: 1,
+		})
+		if err != nil || len(c.latencies) != 1 {
+			t.Fatalf("%d puts, want 1: %v", len(c.latencies), err)
+		}
+	}
+}
