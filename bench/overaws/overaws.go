@@ -22,6 +22,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -229,7 +230,7 @@ func (s *Service) ask(ctx context.Context, operation string, fill func(writer), 
 	w.end()
 	req := s.request(operation, w.bytes())
 	body, err := s.call(ctx, req)
-	for err != nil && stream.CodeOf(err) == stream.CodeLimitExceeded && pause(ctx) {
+	for err != nil && stream.CodeOf(err) == stream.CodeLimitExceeded && retry.Sleep(ctx, statusPause) {
 		body, err = s.call(ctx, req)
 	}
 	if err != nil || member == nil {
@@ -243,16 +244,6 @@ func (s *Service) ask(ctx context.Context, operation string, fill func(writer), 
 // statusPause is how long to wait between two looks at something that is being made, or after
 // too many. Servers allow five to ten a second.
 const statusPause = 250 * time.Millisecond
-
-// pause tells whether ctx goes on after it.
-func pause(ctx context.Context) bool {
-	select {
-	case <-time.After(statusPause):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
 
 func field(w writer, name, value string) {
 	w.name(name)

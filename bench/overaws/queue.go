@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/bench/load"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -98,7 +99,7 @@ func (q queue) identify(w writer) { field(w, "QueueARN", q.arn) }
 func (q queue) Delete(ctx context.Context) error {
 	err := q.service.ask(ctx, "DeleteQueue", q.identify, nil)
 	for err == nil {
-		if err = q.service.ask(ctx, "DescribeQueue", q.identify, nil); err == nil && !pause(ctx) {
+		if err = q.service.ask(ctx, "DescribeQueue", q.identify, nil); err == nil && !retry.Sleep(ctx, statusPause) {
 			return ctx.Err()
 		}
 	}

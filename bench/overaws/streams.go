@@ -3,6 +3,7 @@ package overaws
 import (
 	"context"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -30,7 +31,7 @@ func (s *Service) active(ctx context.Context, operation, description, status str
 		if is == "ACTIVE" {
 			return nil
 		}
-		if !pause(ctx) {
+		if !retry.Sleep(ctx, statusPause) {
 			return stream.Wrap(stream.CodeUnavailable, ctx.Err(), "timed out waiting for status ACTIVE")
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/protocol/eventstream"
 
 	"github.com/runnel-io/runnel/bench/load"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -67,7 +68,7 @@ func (c consumer) Read(ctx context.Context, shard string, from load.From, take f
 		if !stream.CodeOf(err).Retryable() && stream.CodeOf(err) != stream.CodeInUse {
 			return err
 		}
-		pause(ctx)
+		retry.Sleep(ctx, statusPause)
 	}
 	return ctx.Err()
 }

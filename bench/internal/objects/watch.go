@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/pack"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 const (
@@ -132,9 +133,9 @@ func (w *Watcher) readListings(ctx context.Context, listings <-chan listing, rem
 }
 
 func (w *Watcher) poll(ctx context.Context, out chan<- listing) error {
-	for sleep(ctx, listEvery) {
+	for retry.Sleep(ctx, listEvery) {
 		var all []string
-		err := retry(ctx, func() (err error) {
+		err := persist(ctx, func() (err error) {
 			all, err = list(ctx, w.bucket, w.prefix, w.after)
 			return err
 		})
@@ -159,7 +160,7 @@ func (w *Watcher) poll(ctx context.Context, out chan<- listing) error {
 
 func (w *Watcher) read(ctx context.Context, name string, seen time.Time, found func(context.Context, Object) error) error {
 	var stored []byte
-	err := retry(ctx, func() error {
+	err := persist(ctx, func() error {
 		r, err := w.bucket.Open(ctx, name)
 		if err != nil {
 			return err
@@ -206,21 +207,11 @@ func each(ctx context.Context, names []string, do func(context.Context, string) 
 	return group.Wait()
 }
 
-// retry calls do until it succeeds, or has failed for failureTimeout.
-func retry(ctx context.Context, do func() error) error {
+// persist calls do until it succeeds, or has failed for failureTimeout.
+func persist(ctx context.Context, do func() error) error {
 	for began := time.Now(); ; {
-		if err := do(); err == nil || time.Since(began) > failureTimeout || !sleep(ctx, retryEvery) {
+		if err := do(); err == nil || time.Since(began) > failureTimeout || !retry.Sleep(ctx, retryEvery) {
 			return err
 		}
-	}
-}
-
-// sleep reports whether ctx outlasted the pause.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
