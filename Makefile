@@ -197,11 +197,11 @@ planted: ## deliberate bugs, each of which a test must catch; PART=1/3 for a thi
 	GO="$(GO)" .ci/planted
 	RUNNEL_PLANTED=1 $(GO) test -tags grpcnotrace,integration -count=1 -run TestPowerCutCatchesMissingSync ./node
 
-bench: build ## the figures of docs/benchmarks.md
+bench: build ## puts, replay, tiered replay and scaling; see docs/benchmarks.md
 	CGO_ENABLED=0 $(GO) build -trimpath -o bin/onenode ./bench/onenode
 	bin/onenode -runnel bin/runnel
 
-bench-peers: build ## Runnel beside JetStream, Kafka and emulators of Kinesis; fetches them into bin/peers
+bench-peers: build ## Runnel beside JetStream, Kafka, Benthos and kinesalite; fetches them into bin/peers
 	GO="$(GO)" bench/peers/install.sh
 	$(GO) -C bench/peers test ./...
 	$(GO) -C bench/peers build -trimpath -o $(CURDIR)/bin/peers/peers .

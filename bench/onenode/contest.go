@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
+	"os"
 	"slices"
 	"time"
 
-	"github.com/runnel-io/runnel/bench/onenode/internal/host"
-	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/bench/internal/harness"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 const (
@@ -17,22 +19,21 @@ const (
 	turnRecords  = 75_000
 
 	// A turn ends when each node has taken less than quietCores for quietFor.
-	quietCores    = 0.05
-	quietFor      = 100 * time.Millisecond
-	quietPatience = 5 * time.Second
+	quietCores   = 0.05
+	quietFor     = 100 * time.Millisecond
+	quietTimeout = 5 * time.Second
 )
 
 // contender is one of two clusters that get the same load in turns.
 type contender struct {
 	setting
 	name    string
-	workers int
+	callers int
 	groups  int // of data
-	node    *node
-	client  *client.Client
-	next    uint64 // number of its next record
+	cluster *cluster
+	source  *harness.Source
 
-	put    written
+	put    harness.Outcome
 	spent  time.Duration // processor time of its nodes, in all turns
 	waited time.Duration // for the other
 	idle   []float64     // cores that it took in each turn of the other
@@ -41,10 +42,10 @@ type contender struct {
 // cost is in CPU seconds per million records. What a cluster does late, in a turn of the other, counts. Its
 // heartbeats then do not: they are the least that it took in any such turn.
 func (c *contender) cost() float64 {
-	return perMillion(c.spent-time.Duration(slices.Min(c.idle)*float64(c.waited)), c.put.records)
+	return perMillion(c.spent-time.Duration(slices.Min(c.idle)*float64(c.waited)), c.put.Records)
 }
 
-func (c *contender) grossCost() float64 { return perMillion(c.spent, c.put.records) }
+func (c *contender) grossCost() float64 { return perMillion(c.spent, c.put.Records) }
 
 // contest measures two clusters. A new process gets each page of its memory from the kernel, and makes its log
 // files: that is no cost of records, and is not counted.
@@ -59,35 +60,37 @@ func (b *bench) contest(ctx context.Context, one, other *contender, otherFirst b
 				return err
 			}
 			for _, c := range []*contender{one, other} {
-				c.put, c.spent, c.waited, c.idle = written{}, 0, 0, nil
+				c.put, c.spent, c.waited, c.idle = harness.Outcome{}, 0, 0, nil
 			}
-			defer b.profile(ctx, profiled.node, profiled.name)()
+			defer b.profile(ctx, profiled.cluster, profiled.name)()
 			return inTurns(ctx, one, other, max(b.bytes(int64(max(one.groups, other.groups))*groupRecords), 1))
 		})
 	})
 }
 
+// withContender runs do beside new nodes with an empty stream, and then deletes their data.
 func (b *bench) withContender(ctx context.Context, c *contender, do func() error) error {
-	nodes := b.nodes
-	defer func() { b.nodes = nodes }()
-	c.workers = batchWorkers * c.nodes / nodes // more nodes are for more load
-	b.nodes = c.nodes
-	return b.withStream(ctx, c.name, c.shards, func(n *node, by *client.Client) error {
-		b.nodes, c.node, c.client = nodes, n, by
-		status, err := by.ClusterStatus(ctx)
+	c.callers = batchCallers * c.nodes / b.nodes // more nodes are for more load
+	c.cluster, c.source = b.newCluster(c.name, c.nodes), harness.Random(recordBytes)
+	err := c.cluster.once(ctx, putConnections, func() error {
+		if err := c.cluster.stream.Create(ctx, c.shards); err != nil {
+			return err
+		}
+		status, err := c.cluster.stream.Client.ClusterStatus(ctx)
 		if err != nil {
 			return err
 		}
 		c.groups = len(status.Groups) - 1
 		return do()
 	})
+	return errors.Join(err, os.RemoveAll(c.cluster.Dir))
 }
 
 // inTurns puts about so many records into each.
 func inTurns(ctx context.Context, one, other *contender, records int64) error {
-	for one.put.records < records || other.put.records < records {
-		// A turn ends with the calls that are under way, which are more for more nodes.
-		until := min(max(one.put.records, other.put.records)+turnRecords, records)
+	for one.put.Records < records || other.put.Records < records {
+		// Each caller rounds its share up to whole batches, so the two may be at different counts.
+		until := min(max(one.put.Records, other.put.Records)+turnRecords, records)
 		if err := one.turn(ctx, until, other); err != nil {
 			return err
 		}
@@ -104,12 +107,9 @@ func (c *contender) turn(ctx context.Context, until int64, other *contender) err
 	if err != nil {
 		return err
 	}
-	l := &puts{
-		client: c.client, more: c.node.also(), stream: streamName, workers: c.workers, records: batchRecords,
-		first: c.next, bytes: max(until-c.put.records, turnRecords/4) * recordBytes,
-	}
+	puts := harness.Puts{Callers: c.callers, Batch: batchRecords, Bytes: max(until-c.put.Records, turnRecords/4) * recordBytes}
 	began := time.Now()
-	put, _, err := l.run(ctx)
+	put, err := puts.Run(ctx, c.cluster, c.source)
 	if err == nil {
 		err = c.quiet(ctx)
 	}
@@ -118,9 +118,8 @@ func (c *contender) turn(ctx context.Context, until int64, other *contender) err
 	}
 	ownAfter, othersAfter, err := timesOf(c, other)
 	took := time.Since(began)
-	c.next += uint64(put.records)
-	c.put.add(put)
-	c.put.took += put.took
+	c.put.Add(put.Tally)
+	c.put.Took += put.Took
 	c.spent += ownAfter - own
 	other.spent += othersAfter - others
 	other.waited += took
@@ -129,16 +128,16 @@ func (c *contender) turn(ctx context.Context, until int64, other *contender) err
 }
 
 func (c *contender) quiet(ctx context.Context) error {
-	for range quietPatience / quietFor {
-		before, err := c.node.processorTime()
+	for range quietTimeout / quietFor {
+		before, err := c.cluster.Usage()
 		if err == nil {
-			err = host.Pause(ctx, quietFor)
+			err = retry.Wait(ctx, quietFor)
 		}
 		if err != nil {
 			return err
 		}
-		after, err := c.node.processorTime()
-		if err != nil || (after-before).Seconds() < quietCores*float64(c.nodes)*quietFor.Seconds() {
+		after, err := c.cluster.Usage()
+		if err != nil || after.Since(before).CPU.Seconds() < quietCores*float64(c.nodes)*quietFor.Seconds() {
 			return err
 		}
 	}
@@ -146,8 +145,7 @@ func (c *contender) quiet(ctx context.Context) error {
 }
 
 func timesOf(one, other *contender) (ones, others time.Duration, err error) {
-	if ones, err = one.node.processorTime(); err == nil {
-		others, err = other.node.processorTime()
-	}
-	return ones, others, err
+	a, errOne := one.cluster.Usage()
+	b, errOther := other.cluster.Usage()
+	return a.CPU, b.CPU, errors.Join(errOne, errOther)
 }

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/runnel-io/runnel/bench/onenode/internal/host"
+	"github.com/runnel-io/runnel/bench/internal/harness"
 	"github.com/runnel-io/runnel/client"
 )
 
@@ -17,8 +14,6 @@ const (
 	replayBytes = 700 << 20 // of each stream
 	// The streams are filled as `runnel bench consume` fills its stream.
 	replayFillers, replayFillBatch = 8, 100
-	// A round repeats the replay until it has lasted this long, unless the cache must be cold.
-	replayLeast = 2 * time.Second
 
 	loneShards = 1000
 	goalLone   = 2 << 20 // bytes per second: the read quota of a shard
@@ -30,16 +25,13 @@ var replayGoals = []struct {
 	share  float64
 }{{8, 1}, {1000, 0.5}, {10_000, 0.25}}
 
-// replayOptions are the flags of the replay scenario.
-type replayOptions struct {
-	cold bool // restart the node and drop its files from the page cache before each replay
-	push bool // subscribe instead of polling
-}
-
-// replayed is a filled stream with the results of its rounds.
+// replayed is a filled stream on nodes of its own, with the results of its rounds.
 type replayed struct {
+	*cluster
+	name   string
 	shards int
-	put    written
+	mode   harness.ReadMode
+	put    harness.Tally
 
 	rates   []float64 // bytes per second
 	cpu     []float64 // seconds per GB
@@ -47,21 +39,19 @@ type replayed struct {
 	memory  int64
 }
 
-func (r *replayed) name() string { return fmt.Sprintf("replay%d", r.shards) }
-
 // runReplay compares replays of the same amount of data from different numbers of shards.
 func runReplay(ctx context.Context, b *bench) error {
 	var all []*replayed
 	for _, goal := range replayGoals {
-		r := &replayed{shards: goal.shards}
-		all = append(all, r)
-		if err := b.withClient(ctx, r, false, func(_ *node, c *client.Client) error { return b.fillReplay(ctx, c, r) }); err != nil {
+		r, err := b.fill(ctx, goal.shards)
+		if err != nil {
 			return err
 		}
+		all = append(all, r)
 	}
 	for range b.rounds {
 		for _, r := range all {
-			if err := b.withClient(ctx, r, b.replay.cold, func(n *node, c *client.Client) error { return b.replayRound(ctx, n, c, r) }); err != nil {
+			if err := r.restart(ctx, b.cold, func() error { return b.replayRound(ctx, r) }); err != nil {
 				return err
 			}
 		}
@@ -69,136 +59,106 @@ func runReplay(ctx context.Context, b *bench) error {
 	b.reportReplays(all)
 	for _, r := range all {
 		if r.shards == loneShards {
-			if err := errors.Join(b.readLoneShards(ctx, r), b.putDuringReplay(ctx, r)); err != nil {
-				return err
-			}
-		}
-		if err := b.remove(r.name()); err != nil {
-			return err
+			return errors.Join(b.readLoneShards(ctx, r), b.putDuringReplay(ctx, r))
 		}
 	}
 	return nil
 }
 
-// withClient starts the node that holds r and connects to it.
-func (b *bench) withClient(ctx context.Context, r *replayed, cold bool, do func(*node, *client.Client) error) error {
-	if cold {
-		if err := host.Evict(b.dataDir(r.name())); err != nil {
+// fill creates and fills a stream, and stops its nodes.
+func (b *bench) fill(ctx context.Context, shards int) (*replayed, error) {
+	name := fmt.Sprint("replay", shards)
+	r := &replayed{cluster: b.newCluster(name, b.nodes), name: name, shards: shards, mode: harness.ReadMode(b.push)}
+	return r, r.restart(ctx, false, func() error {
+		if err := r.stream.Create(ctx, shards); err != nil {
 			return err
 		}
-	}
-	return b.with(ctx, r.name(), func(n *node) error {
-		c, err := n.connect(1)
-		if err != nil {
-			return err
-		}
-		return errors.Join(do(n, c), c.Close())
+		puts := harness.Puts{Callers: replayFillers, Batch: replayFillBatch, Bytes: b.bytes(replayBytes)}
+		put, err := puts.Run(ctx, r.stream, harness.Random(recordBytes))
+		r.put = put.Tally
+		harness.Logf("  filled %d shards: %s at %s", shards, gigabytes(put.Size()), perSecond(put.Rate()))
+		return err
 	})
 }
 
-func (b *bench) fillReplay(ctx context.Context, c *client.Client, r *replayed) (err error) {
-	if _, err := create(ctx, c, streamName, r.shards); err != nil {
-		return err
+// restart runs do on newly started nodes, and stops them cleanly, so that the next start recovers nothing.
+func (r *replayed) restart(ctx context.Context, cold bool, do func() error) error {
+	if cold {
+		if err := harness.Evict(r.Dir); err != nil {
+			return err
+		}
 	}
-	fill := &puts{client: c, stream: streamName, workers: replayFillers, records: replayFillBatch, bytes: b.bytes(replayBytes)}
-	r.put, _, err = fill.run(ctx)
-	b.sayf("  filled %d shards: %s", r.shards, size(r.put))
-	return err
+	return r.once(ctx, 1, func() error {
+		if err := do(); err != nil {
+			return err
+		}
+		return r.Stop()
+	})
 }
 
-func (b *bench) replayRound(ctx context.Context, n *node, c *client.Client, r *replayed) error {
-	least := replayLeast
+// replay reads all shards concurrently, checks that they hold what was put, and returns their bytes.
+func (r *replayed) replay(ctx context.Context) (int64, error) {
+	read, err := r.stream.ReadAll(ctx, r.mode)
+	if err != nil {
+		return 0, fmt.Errorf("replay %d shards: %w", r.shards, err)
+	}
+	return read.Size(), r.put.Check(read)
+}
+
+// roundLength is how long a round repeats its transfer, unless the cache must be cold.
+func (b *bench) roundLength() time.Duration {
 	if b.profiles != "" {
-		least = (profileSeconds + 1) * time.Second
+		return (profileSeconds + 1) * time.Second
 	}
-	if b.replay.cold {
-		least = 0
-	} else if _, err := b.replayOnce(ctx, c, r); err != nil { // fills the page cache
+	return 2 * time.Second
+}
+
+// repeat calls transfer at least once, and until length has passed. It returns the bytes and their rate.
+func repeat(ctx context.Context, length time.Duration, transfer func(context.Context) (int64, error)) (bytes, rate float64, err error) {
+	for begun := time.Now(); ; {
+		n, err := transfer(ctx)
+		bytes += float64(n)
+		if elapsed := time.Since(begun); err != nil || elapsed >= length {
+			return bytes, bytes / elapsed.Seconds(), err
+		}
+	}
+}
+
+func (b *bench) replayRound(ctx context.Context, r *replayed) error {
+	length := b.roundLength()
+	if b.cold {
+		length = 0
+	} else if _, err := r.replay(ctx); err != nil { // fills the page cache
 		return err
 	}
-	defer b.profile(ctx, n, r.name())()
-	cpuBefore, diskBefore, err := n.readUsage()
-	if err != nil {
+	defer b.profile(ctx, r.cluster, r.name)()
+	before, errBefore := r.Usage()
+	bytes, rate, err := repeat(ctx, length, r.replay)
+	after, errAfter := r.Usage()
+	if err := errors.Join(err, errBefore, errAfter); err != nil {
 		return err
 	}
-	var bytes float64
-	var elapsed time.Duration
-	for elapsed <= least {
-		read, err := b.replayOnce(ctx, c, r)
-		if err != nil {
-			return err
-		}
-		bytes, elapsed = bytes+float64(read.bytes), elapsed+read.took
-	}
-	cpu, disk, err := n.readUsage()
-	r.rates = append(r.rates, bytes/elapsed.Seconds())
-	r.cpu = append(r.cpu, (cpu-cpuBefore).Seconds()/bytes*1e9)
-	r.fetched = append(r.fetched, float64(disk-diskBefore)/bytes)
-	r.memory = max(r.memory, n.memory.Highest())
-	b.sayf("  %d shards: %s", r.shards, megabytesPerSecond(bytes/elapsed.Seconds()))
-	return err
-}
-
-// readUsage returns the CPU time of all nodes and the bytes that they have read from the disk.
-func (n *node) readUsage() (cpu time.Duration, diskBytes int64, err error) {
-	for _, one := range append([]*node{n}, n.others...) {
-		bytes, err := host.ProcNumber(host.ProcFile(one.pid(), "io"), "read_bytes")
-		if err != nil {
-			return 0, 0, err
-		}
-		diskBytes += bytes
-	}
-	cpu, err = n.processorTime()
-	return cpu, diskBytes, err
-}
-
-// replayOnce reads all shards concurrently, and checks that they hold what was put.
-func (b *bench) replayOnce(ctx context.Context, c *client.Client, r *replayed) (all written, err error) {
-	shards, err := shardNames(ctx, c, streamName)
-	if err != nil {
-		return all, err
-	}
-	parts := make([]written, len(shards))
-	begun := time.Now()
-	group, ctx := errgroup.WithContext(ctx)
-	for i, shard := range shards {
-		group.Go(func() error { return b.replayShard(ctx, c, shard, &parts[i]) })
-	}
-	if err := group.Wait(); err != nil {
-		return all, fmt.Errorf("replay %d shards: %w", r.shards, err)
-	}
-	for _, p := range parts {
-		all.add(p)
-	}
-	all.took = time.Since(begun)
-	return all, same(r.put, all)
-}
-
-func (b *bench) replayShard(ctx context.Context, c *client.Client, shard string, into *written) error {
-	if b.replay.push {
-		return readShard(ctx, c, streamName, shard, into)
-	}
-	for r, err := range c.ReadShard(ctx, streamName, shard, client.Horizon()) {
-		if err != nil {
-			return err
-		}
-		into.add(written{records: 1, bytes: int64(len(r.Data) + len(r.PartitionKey)), sum: number(r.Data)})
-	}
+	used := after.Since(before)
+	r.rates = append(r.rates, rate)
+	r.cpu = append(r.cpu, used.CPU.Seconds()/bytes*1e9)
+	r.fetched = append(r.fetched, float64(used.Read)/bytes)
+	r.memory = max(r.memory, used.PeakMemory)
+	harness.Logf("  %d shards: %s", r.shards, megabytesPerSecond(rate))
 	return nil
 }
 
 func (b *bench) reportReplays(all []*replayed) {
 	cache := "warm"
-	if b.replay.cold {
+	if b.cold {
 		cache = "cold"
 	}
 	for i, r := range all {
-		b.report.Note("replay", fmt.Sprintf("%d shards, %s, %s cache", r.shards, gigabytes(r.put.bytes), cache),
-			fmt.Sprintf("%s, %.2f CPU s/GB, %.2f disk bytes/byte", megabytesPerSecond(middle(r.rates)), middle(r.cpu), middle(r.fetched)))
+		b.report.note("replay", fmt.Sprintf("%d shards, %s, %s cache", r.shards, gigabytes(r.put.Size()), cache),
+			fmt.Sprintf("%s, %.2f CPU s/GB, %.2f disk bytes/byte", megabytesPerSecond(median(r.rates)), median(r.cpu), median(r.fetched)))
 		if i > 0 {
-			b.report.AtLeast("replay", fmt.Sprintf("%d shards ÷ %d shards", r.shards, all[0].shards), replayGoals[i].share, middle(r.rates)/middle(all[0].rates), ratio)
+			b.report.atLeast("replay", fmt.Sprintf("%d shards ÷ %d shards", r.shards, all[0].shards), replayGoals[i].share, median(r.rates)/median(all[0].rates), ratio)
 		}
-		b.report.Below("replay", fmt.Sprintf("peak resident memory, %d shards", r.shards), goalMemory, float64(r.memory), mebibytes)
+		b.report.peakMemory("replay", fmt.Sprint(r.shards, " shards"), r.memory)
 	}
 }
 
@@ -206,25 +166,22 @@ func (b *bench) reportReplays(all []*replayed) {
 func (b *bench) readLoneShards(ctx context.Context, r *replayed) error {
 	var rates []float64
 	for round := range b.rounds {
-		err := b.withClient(ctx, r, true, func(_ *node, c *client.Client) error {
-			shards, err := shardNames(ctx, c, streamName)
+		err := r.restart(ctx, true, func() error {
+			// Listing the shards also opens the connection, which is not to be timed.
+			shards, err := r.stream.Client.ListShards(ctx, streamName, client.ShardFilter{})
 			if err != nil {
 				return err
 			}
-			var read written
 			begun := time.Now()
-			err = b.replayShard(ctx, c, shards[round*len(shards)/b.rounds], &read)
-			rates = append(rates, float64(read.bytes)/time.Since(begun).Seconds())
+			read, err := r.stream.ReadShard(ctx, shards[round*len(shards)/b.rounds].ID, r.mode)
+			rates = append(rates, float64(read.Size())/time.Since(begun).Seconds())
 			return err
 		})
 		if err != nil {
 			return err
 		}
 	}
-	b.report.AtLeast("replay", fmt.Sprintf("one cold shard of %d, read alone", r.shards), goalLone, middle(rates),
+	b.report.atLeast("replay", fmt.Sprintf("one cold shard of %d, read alone", r.shards), goalLone, median(rates),
 		func(v float64) string { return fmt.Sprintf("%.1f MiB/s", v/(1<<20)) })
 	return nil
 }
-
-// middle returns the median.
-func middle(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }

@@ -2,37 +2,15 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
 
-	"github.com/runnel-io/runnel/bench/onenode/internal/host"
-	"github.com/runnel-io/runnel/bench/onenode/internal/results"
+	"github.com/runnel-io/runnel/bench/internal/harness"
 )
 
-const (
-	idleShards     = 1000
-	idleSeconds    = 30
-	goalIdleCPU    = 5.0 // % of one core, each node
-	goalIdleMemory = 300 << 20
-	goalFlat       = 1.15
-)
-
-// counts reads a list of numbers.
-func counts(list string) (all []int, err error) {
-	for _, word := range strings.Split(list, ",") {
-		n, err := strconv.Atoi(word)
-		if err != nil || n < 1 {
-			return nil, fmt.Errorf("%q is not a positive integer", word)
-		}
-		all = append(all, n)
-	}
-	return all, nil
-}
+// goalFlat is the most that the cost of a record may vary with the number of shards or nodes.
+const goalFlat = 1.15
 
 // setting is a size of cluster and stream.
 type setting struct{ nodes, shards int }
@@ -50,6 +28,10 @@ type tries struct {
 // than the goal allows, so each setting is held against the first one in turns of about a second. If there is
 // no other, the first is held against itself, which shows what can be told.
 func runScaling(ctx context.Context, b *bench) error {
+	if b.nodes == 1 || slices.Contains(b.larger, 1) { // a standalone node does not report its groups
+		b.report.note("scaling", "not run", "needs clusters; use -nodes 3")
+		return nil
+	}
 	clusters := append([]int{b.nodes}, b.larger...)
 	var settings []setting
 	found := map[setting]*tries{}
@@ -71,10 +53,10 @@ func runScaling(ctx context.Context, b *bench) error {
 					return err
 				}
 				units, ratios = append(units, one.cost()), append(ratios, other.cost()/one.cost())
-				found[first].rates = append(found[first].rates, one.put.rate())
-				found[s].rates = append(found[s].rates, other.put.rate())
-				b.sayf("  %s: %s CPU s per million records, %.3f times the %s s of %s; %.3f times including idle heartbeats",
-					s, results.Plain(other.cost()), other.cost()/one.cost(), results.Plain(one.cost()), first, other.grossCost()/one.grossCost())
+				found[first].rates = append(found[first].rates, one.put.Rate())
+				found[s].rates = append(found[s].rates, other.put.Rate())
+				harness.Logf("  %s: %s CPU s per million records, %.3f times the %s s of %s; %.3f times including idle heartbeats",
+					s, ratio(other.cost()), other.cost()/one.cost(), ratio(one.cost()), first, other.grossCost()/one.grossCost())
 			}
 			found[s].ratios = append(found[s].ratios, mean(ratios))
 		}
@@ -94,25 +76,24 @@ func (b *bench) flat(with, what string, sizes []int, unit float64, of func(size 
 	if len(sizes) < 2 {
 		return
 	}
-	g := &results.Growth{Scenario: "scaling, " + with, What: what, Columns: []results.Column{
-		{Name: "CPU seconds per million records", Text: results.Plain, Plot: true},
-		{Name: "ratio to the first row", Text: fine},
-		{Name: "min ratio", Text: fine},
-		{Name: "max ratio", Text: fine},
-		{Name: "records/s", Text: grouped},
-	}}
+	table := harness.Table{
+		Title:  "scaling, " + with,
+		Header: []string{what, "CPU seconds per million records", "ratio to the first row", "min ratio", "max ratio", "records/s"},
+	}
+	var costs []float64
 	for _, size := range sizes {
 		c := of(size)
-		g.Add(grouped(float64(size)), unit*mean(c.ratios), mean(c.ratios), slices.Min(c.ratios), slices.Max(c.ratios), mean(c.rates))
+		cost := unit * mean(c.ratios)
+		costs = append(costs, cost)
+		table.Add(grouped(float64(size)), ratio(cost), fine(mean(c.ratios)), fine(slices.Min(c.ratios)), fine(slices.Max(c.ratios)), grouped(mean(c.rates)))
 	}
-	b.report.Growths = append(b.report.Growths, g)
-	costs := g.Columns[0].Values
+	b.report.tables = append(b.report.tables, table)
 	figure := fmt.Sprintf("CPU seconds per million records, %s: ratio of max to min as the number of %s varies", with, what)
 	if b.scale < 1 { // see groupRecords
-		b.report.Note("scaling", figure+" (unreliable with -scale below 1)", fine(slices.Max(costs)/slices.Min(costs)))
+		b.report.note("scaling", figure+" (unreliable with -scale below 1)", fine(slices.Max(costs)/slices.Min(costs)))
 		return
 	}
-	b.report.AtMost("scaling", figure, goalFlat, slices.Max(costs)/slices.Min(costs), fine)
+	b.report.atMost("scaling", figure, goalFlat, slices.Max(costs)/slices.Min(costs), fine)
 }
 
 func fine(ratio float64) string { return fmt.Sprintf("%.3f", ratio) }
@@ -124,46 +105,4 @@ func mean(of []float64) float64 {
 		sum += math.Log(v)
 	}
 	return math.Exp(sum / float64(len(of)))
-}
-
-// runIdle leaves a cluster alone that has many shards.
-func runIdle(ctx context.Context, b *bench) error {
-	err := b.with(ctx, "idle", func(n *node) error {
-		c, err := n.connect(connections)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = c.Close() }()
-		if _, err := create(ctx, c, streamName, idleShards); err != nil {
-			return err
-		}
-		all := append([]*node{n}, n.others...)
-		if err := host.Pause(ctx, 5*time.Second); err != nil {
-			return err
-		}
-		before := make([]time.Duration, len(all))
-		for i, one := range all {
-			if before[i], err = one.ownTime(); err != nil {
-				return err
-			}
-		}
-		span := max(b.seconds(idleSeconds), 5*time.Second)
-		if err := host.Pause(ctx, span); err != nil {
-			return err
-		}
-		var cpu, memory float64
-		for i, one := range all {
-			after, err := one.ownTime()
-			if err != nil {
-				return err
-			}
-			cpu = max(cpu, 100*(after-before[i]).Seconds()/span.Seconds())
-			memory = max(memory, float64(one.memory.Now()))
-		}
-		percent := func(v float64) string { return fmt.Sprintf("%.1f %%", v) }
-		b.report.Below("idle", "CPU use of the busiest node, 1,000 idle shards, share of one core", goalIdleCPU, cpu, percent)
-		b.report.Below("idle", "resident memory of the largest node", goalIdleMemory, memory, mebibytes)
-		return nil
-	})
-	return errors.Join(err, b.remove("idle"))
 }

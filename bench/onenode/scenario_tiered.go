@@ -4,18 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"os/exec"
-	"strconv"
-	"strings"
+	"path/filepath"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"golang.org/x/sync/errgroup"
-
-	"github.com/runnel-io/runnel/bench/onenode/internal/host"
-	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/bench/internal/harness"
 )
 
 const goalTiered = 0.5
@@ -24,180 +17,107 @@ const goalTiered = 0.5
 func runTiered(ctx context.Context, b *bench) error {
 	weed, err := exec.LookPath("weed")
 	if err != nil || b.nodes > 1 {
-		b.report.Note("tiered", "not run", "needs -nodes 1 and SeaweedFS's weed in PATH")
+		b.report.note("tiered", "not run", "needs -nodes 1 and SeaweedFS's weed in PATH")
 		return nil
 	}
-	server, err := host.StartS3(ctx, weed, b.dataDir("s3"))
+	server, err := startS3(ctx, weed, filepath.Join(b.dir, "s3"))
 	if err != nil {
 		return err
 	}
+	defer server.Kill()
 	for _, shards := range []int{8, 1000} {
-		if err == nil {
-			err = (&tieredRun{bench: b, server: server, stream: &replayed{shards: shards}}).run(ctx)
+		// The stream is filled before tiering is on, because the short local age would close segments early.
+		r, err := b.fill(ctx, shards)
+		if err != nil {
+			return err
+		}
+		r.Flags = []string{"--tier-to", server.location(r.name), "--tier-local-age", "1s"}
+		t := &tieredRun{bench: b, server: server, node: r}
+		if err := r.restart(ctx, false, func() error { return t.compare(ctx) }); err != nil {
+			return err
 		}
 	}
-	server.Stop()
-	return errors.Join(err, b.remove("s3"))
+	return nil
 }
 
 // tieredRun measures one stream.
 type tieredRun struct {
 	*bench
-	server *host.S3Server
-	stream *replayed
-	node   *node
+	server *s3Server
+	node   *replayed
 }
 
 // transfers holds the rounds of a download or a replay.
 type transfers struct {
-	bytes int64
+	bytes float64
 	rates []float64    // bytes per second
 	cpu   [3][]float64 // seconds per GB of S3, the node and the client
 }
 
 func (t *transfers) String() string {
-	return fmt.Sprintf("%s; CPU s/GB: S3 %.2f, node %.2f, client %.2f", megabytesPerSecond(middle(t.rates)), middle(t.cpu[0]), middle(t.cpu[1]), middle(t.cpu[2]))
+	return fmt.Sprintf("%s; CPU s/GB: S3 %.2f, node %.2f, client %.2f", megabytesPerSecond(median(t.rates)), median(t.cpu[0]), median(t.cpu[1]), median(t.cpu[2]))
 }
 
-// run fills the stream before tiering is on, because the short local age would close segments early.
-func (t *tieredRun) run(ctx context.Context) error {
-	name := t.stream.name()
-	err := t.withClient(ctx, t.stream, false, func(_ *node, c *client.Client) error { return t.fillReplay(ctx, c, t.stream) })
-	if err != nil {
+// awaitEviction waits until the records exist only in S3, and returns the node's metrics at that time.
+func (t *tieredRun) awaitEviction(ctx context.Context) (metrics map[string]float64, err error) {
+	err = t.node.Await(ctx, 10*time.Minute, func(ctx context.Context) (err error) {
+		metrics, err = t.node.Metrics(ctx)
+		if err == nil && (metrics["runnel_tier_local_bytes"] > 0 || metrics["runnel_tier_evicted_bytes"] < float64(t.node.put.Size())) {
+			err = errors.New("the records have not left the local disk")
+		}
 		return err
-	}
-	t.node, err = startProcess(ctx, t.runnel, "dev", "--data-dir", t.dataDir(name), "--tier-to", t.server.Location(name), "--tier-local-age", "1s")
-	if err != nil {
-		return err
-	}
-	if err = t.awaitEviction(ctx); err == nil {
-		err = t.compare(ctx)
-	}
-	return errors.Join(err, t.node.stop(), t.remove(name))
-}
-
-func (t *tieredRun) awaitEviction(ctx context.Context) error {
-	for begun := time.Now(); time.Since(begun) < 10*time.Minute; {
-		m, err := t.tierMetrics(ctx)
-		if err != nil {
-			return err
-		}
-		if m["local_bytes"] == 0 && m["evicted_bytes"] >= float64(t.stream.put.bytes) {
-			t.sayf("  uploaded %.0f objects; peak resident memory %s", m["objects"], mebibytes(float64(t.node.memory.Highest())))
-			return nil
-		}
-		if err := host.Pause(ctx, 200*time.Millisecond); err != nil {
-			return err
-		}
-	}
-	return fmt.Errorf("the records did not leave the local disk\n%s", t.node.log)
+	})
+	return metrics, err
 }
 
 func (t *tieredRun) compare(ctx context.Context) error {
-	c, err := t.node.connect(1)
+	before, err := t.awaitEviction(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }()
-	before, err := t.tierMetrics(ctx)
-	if err != nil {
-		return err
-	}
+	harness.Logf("  uploaded %.0f objects", before["runnel_tier_objects"])
 	var downloads, replays transfers
 	for range t.rounds {
-		if err := t.measure(&downloads, func() (int64, error) { return t.download(ctx) }); err != nil {
+		if err := t.measure(ctx, &downloads, func(ctx context.Context) (int64, error) { return t.server.download(ctx, t.node.name) }); err != nil {
 			return err
 		}
-		stop := t.profile(ctx, t.node, fmt.Sprint("tiered", t.stream.shards))
-		err := t.measure(&replays, func() (int64, error) {
-			read, err := t.replayOnce(ctx, c, t.stream)
-			return read.bytes, err
-		})
+		stop := t.profile(ctx, t.node.cluster, fmt.Sprint("tiered", t.node.shards))
+		err := t.measure(ctx, &replays, t.node.replay)
 		if stop(); err != nil {
 			return err
 		}
 	}
-	after, err := t.tierMetrics(ctx)
-	fetched, requests := after["read_bytes_total"]-before["read_bytes_total"], after["requests_total"]-before["requests_total"]
-	of := fmt.Sprintf("%d shards: ", t.stream.shards)
-	t.report.Note("tiered", of+"plain download", downloads.String())
-	t.report.Note("tiered", of+"replay", replays.String())
-	t.report.Note("tiered", of+"fetched from S3", fmt.Sprintf("%.2f bytes/byte, %.0f KiB/request", fetched/float64(replays.bytes), fetched/requests/1024))
-	t.report.AtLeast("tiered", of+"replay ÷ plain download", goalTiered, middle(replays.rates)/middle(downloads.rates), ratio)
-	t.report.Below("tiered", of+"peak resident memory", goalMemory, float64(t.node.memory.Highest()), mebibytes)
-	return err
+	after, errMetrics := t.node.Metrics(ctx)
+	used, errUsage := t.node.Usage()
+	if err := errors.Join(errMetrics, errUsage); err != nil {
+		return err
+	}
+	increase := func(name string) float64 { return after[name] - before[name] }
+	fetched, requests := increase("runnel_tier_read_bytes_total"), increase("runnel_tier_requests_total")
+	of := fmt.Sprint(t.node.shards, " shards")
+	t.report.note("tiered", of+": plain download", downloads.String())
+	t.report.note("tiered", of+": replay", replays.String())
+	t.report.note("tiered", of+": fetched from S3", fmt.Sprintf("%.2f bytes/byte, %.0f KiB/request", fetched/replays.bytes, fetched/requests/1024))
+	t.report.atLeast("tiered", of+": replay ÷ plain download", goalTiered, median(replays.rates)/median(downloads.rates), ratio)
+	t.report.peakMemory("tiered", of, used.PeakMemory)
+	return nil
 }
 
 // measure adds a round, in which it repeats transfer.
-func (t *tieredRun) measure(into *transfers, transfer func() (bytes int64, err error)) error {
-	least := replayLeast
-	if t.profiles != "" {
-		least = (profileSeconds + 1) * time.Second
-	}
-	before, err := t.cpuTimes()
-	var bytes, n int64
-	begun := time.Now()
-	for ; err == nil && time.Since(begun) < least; bytes += n {
-		n, err = transfer()
-	}
-	if err != nil {
-		return err
-	}
-	into.bytes, into.rates = into.bytes+bytes, append(into.rates, float64(bytes)/time.Since(begun).Seconds())
-	after, err := t.cpuTimes()
+func (t *tieredRun) measure(ctx context.Context, into *transfers, transfer func(context.Context) (int64, error)) error {
+	before, errBefore := t.cpuTimes()
+	bytes, rate, err := repeat(ctx, t.roundLength(), transfer)
+	after, errAfter := t.cpuTimes()
+	into.bytes, into.rates = into.bytes+bytes, append(into.rates, rate)
 	for i := range after {
-		into.cpu[i] = append(into.cpu[i], (after[i]-before[i]).Seconds()/float64(bytes)*1e9)
+		into.cpu[i] = append(into.cpu[i], (after[i]-before[i]).Seconds()/bytes*1e9)
 	}
-	return err
+	return errors.Join(err, errBefore, errAfter)
 }
 
-func (t *tieredRun) cpuTimes() (times [3]time.Duration, err error) {
-	for i, pid := range []int{t.server.PID(), t.node.pid(), os.Getpid()} {
-		if times[i], err = host.TimeOf(pid); err != nil {
-			break
-		}
-	}
-	return times, err
-}
-
-// download reads each of the stream's objects with one request, several at a time, and discards them.
-func (t *tieredRun) download(ctx context.Context) (bytes int64, err error) {
-	list, err := t.server.Client.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: new(host.S3Bucket), Prefix: new(t.stream.name() + "/")})
-	if err != nil {
-		return 0, err
-	}
-	var all errgroup.Group
-	all.SetLimit(8)
-	for _, o := range list.Contents {
-		bytes += *o.Size
-		all.Go(func() error {
-			out, err := t.server.Client.GetObject(ctx, &s3.GetObjectInput{Bucket: new(host.S3Bucket), Key: o.Key})
-			if err != nil {
-				return err
-			}
-			// On its own, io.Discard would read only 8 KiB at a time.
-			_, err = io.CopyBuffer(struct{ io.Writer }{io.Discard}, out.Body, make([]byte, 256<<10))
-			return errors.Join(err, out.Body.Close())
-		})
-	}
-	return bytes, all.Wait()
-}
-
-// tierMetrics returns the node's runnel_tier_ metrics by the rest of their names, summed over all labels.
-func (t *tieredRun) tierMetrics(ctx context.Context) (map[string]float64, error) {
-	file, sums := t.dataDir("tiered.metrics"), map[string]float64{}
-	if err := t.node.fetch(ctx, "/metrics", file); err != nil {
-		return nil, err
-	}
-	text, err := os.ReadFile(file)
-	for line := range strings.SplitSeq(string(text), "\n") {
-		if sample, ok := strings.CutPrefix(line, "runnel_tier_"); ok {
-			value, err := strconv.ParseFloat(sample[strings.LastIndexByte(sample, ' ')+1:], 64)
-			if err != nil {
-				return nil, err
-			}
-			sums[sample[:strings.IndexAny(sample, "{ ")]] += value
-		}
-	}
-	return sums, err
+func (t *tieredRun) cpuTimes() ([3]time.Duration, error) {
+	server, errServer := t.server.Usage()
+	node, errNode := t.node.Usage()
+	own, errOwn := harness.OwnUsage()
+	return [3]time.Duration{server.CPU, node.CPU, own.CPU}, errors.Join(errServer, errNode, errOwn)
 }

@@ -7,9 +7,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 
+	"github.com/runnel-io/runnel/bench/internal/harness"
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testkit/freeport"
 )
 
@@ -39,7 +40,7 @@ output:
   file: {path: '%s/${! @Topic }/${! uuid_v4() }.gz', codec: all-bytes}
 `
 
-func (b *benthos) start(ctx context.Context, dir string) (*servers, error) {
+func (b *benthos) start(ctx context.Context, dir string) (harness.Servers, error) {
 	var err error
 	if b.addrs, err = freeport.Addrs(2); err != nil {
 		return nil, err
@@ -47,26 +48,15 @@ func (b *benthos) start(ctx context.Context, dir string) (*servers, error) {
 	if b.dir, err = filepath.Abs(filepath.Join(dir, "files")); err != nil {
 		return nil, err
 	}
-	config := filepath.Join(dir, "benthos.yaml")
-	text := fmt.Sprintf(benthosConfig, b.addrs[0], b.addrs[1], fileMiB<<20, fileAge, b.dir)
-	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
-		return nil, err
-	}
-	if config, err = filepath.Abs(config); err != nil {
-		return nil, err
-	}
-	p, err := launch(dir, nil, b.program, "run", config)
-	if err != nil {
-		return nil, err
-	}
-	s := &servers{processes: []*process{p}}
-	if err := s.await(ctx, func(ctx context.Context) error {
-		_, err := get(ctx, b.addrs[0], "/ready")
-		return err
-	}); err != nil {
-		return nil, errors.Join(err, s.stop())
-	}
-	return s, nil
+	config := fmt.Sprintf(benthosConfig, b.addrs[0], b.addrs[1], fileMiB<<20, fileAge, b.dir)
+	return harness.Start(ctx, b.ready, harness.Command{
+		Program: b.program, Args: []string{"run", "benthos.yaml"}, Dir: dir, Files: map[string]string{"benthos.yaml": config},
+	})
+}
+
+func (b *benthos) ready(ctx context.Context) error {
+	_, err := harness.Get(ctx, b.addrs[0], "/ready")
+	return err
 }
 
 func (b *benthos) open(_ context.Context, name string, l load) (topic, error) {
@@ -76,10 +66,10 @@ func (b *benthos) open(_ context.Context, name string, l load) (topic, error) {
 // lines are posted.
 type lines struct{ url, topic string }
 
-func (l lines) put(ctx context.Context, records []record) error {
+func (l lines) Put(ctx context.Context, records []client.Record) error {
 	body := make([][]byte, len(records))
 	for i, r := range records {
-		body[i] = r.data
+		body[i] = r.Data
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, l.url, bytes.NewReader(bytes.Join(body, []byte("\n"))))
 	if err != nil {

@@ -21,8 +21,7 @@ const (
 	jetStreams  = "JetStream, 3 nodes"
 	jetKeeping  = "JetStream, limits retention"
 	kafkas      = "Kafka, 3 brokers"
-	mock        = "kinesis-local"
-	kinesalite  = "kinesalite"
+	kinesalites = "kinesalite"
 	connect     = "Benthos"
 )
 
@@ -72,8 +71,6 @@ var (
 // contenders are in the order in which they run. program is Runnel's; the others are
 // below dir, where install.sh has put them. JetStream is given many records in the way of nats.
 func contenders(program, dir string, nats natsWay) []contender {
-	modules := filepath.Join(dir, "npm", "node_modules")
-	emulated := []load{putRecords}
 	return []contender{
 		{runnelThree, &runnel{program: program, nodes: replicas}, append(replicated[:3:3], putRecords, replay, replayWide, queue10, queue100, queueLatency), 0},
 		{runnelOnce, &runnel{program: program, nodes: replicas, produces: true}, []load{batch}, 0},
@@ -82,17 +79,6 @@ func contenders(program, dir string, nats natsWay) []contender {
 		{kafkas, &kafka{jars: filepath.Join(dir, "kafka"), partitions: replicas}, append(replicated[:3:3], replay, replayWide), 10 * time.Second},
 		{runnelOne, &runnel{program: program, nodes: 1}, []load{putRecords, toFiles, rows}, 0},
 		{connect, &benthos{program: filepath.Join(dir, "benthos")}, []load{toFiles}, 0},
-		{mock, &emulator{name: "kinesis-local 0.6.2", modules: modules, script: "kinesis-local/main.js", env: mockPort, args: none}, emulated, 5 * time.Second},
-		{kinesalite, &emulator{name: "kinesalite 3.3.3", modules: modules, script: "kinesalite/cli.js", env: none, args: kinesalitePort}, emulated, 5 * time.Second},
+		{kinesalites, &kinesalite{script: filepath.Join(dir, "npm", "node_modules", "kinesalite", "cli.js")}, []load{putRecords}, 5 * time.Second},
 	}
-}
-
-func none(string) []string { return nil }
-
-func mockPort(port string) []string {
-	return []string{"KINESIS_MOCK_PLAIN_PORT=" + port, "CREATE_STREAM_DURATION=0ms", "DELETE_STREAM_DURATION=0ms", "LOG_LEVEL=ERROR"}
-}
-
-func kinesalitePort(port string) []string {
-	return []string{"--port", port, "--createStreamMs", "0", "--deleteStreamMs", "0", "--shardLimit", "100"}
 }

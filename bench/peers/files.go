@@ -14,6 +14,10 @@ import (
 	"time"
 
 	"github.com/parquet-go/parquet-go"
+
+	"github.com/runnel-io/runnel/bench/internal/harness"
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 // Files are written when they have so much, or when their first record is so old.
@@ -29,16 +33,16 @@ type files struct {
 	dir  string
 	size int // of a record
 	to   interface {
-		put(ctx context.Context, records []record) error
+		Put(ctx context.Context, records []client.Record) error
 		drop(ctx context.Context) error
 	}
 	stored atomic.Int64
 }
 
-func (f *files) writer(context.Context, int) (writer, error) { return f, nil }
+func (f *files) Writer(context.Context, int) (harness.Writer, error) { return f, nil }
 
-func (f *files) put(ctx context.Context, records []record) error {
-	err := f.to.put(ctx, records)
+func (f *files) Put(ctx context.Context, records []client.Record) error {
+	err := f.to.Put(ctx, records)
 	if err == nil {
 		f.stored.Add(int64(len(records)))
 	}
@@ -47,8 +51,8 @@ func (f *files) put(ctx context.Context, records []record) error {
 
 func (f *files) drop(ctx context.Context) error { return f.to.drop(ctx) }
 
-// flush returns when everything is in files.
-func (f *files) flush(ctx context.Context) error {
+// Flush returns when everything is in files.
+func (f *files) Flush(ctx context.Context) error {
 	for want := f.stored.Load(); ; {
 		there := int64(0)
 		err := f.each(func(path string) error {
@@ -59,7 +63,7 @@ func (f *files) flush(ctx context.Context) error {
 		if err != nil || there >= want {
 			return err
 		}
-		if err := pause(ctx, 50*time.Millisecond); err != nil {
+		if err := retry.Wait(ctx, 50*time.Millisecond); err != nil {
 			return fmt.Errorf("only %d of %d records were delivered to files: %w", there, want, err)
 		}
 	}
@@ -115,12 +119,12 @@ type row struct {
 	ID string `parquet:"id,optional"`
 }
 
-func (f *files) readAll(context.Context) (all tally, err error) {
+func (f *files) readAll(context.Context) (all harness.Tally, err error) {
 	err = f.each(func(path string) error {
 		if filepath.Ext(path) == ".parquet" {
 			rows, err := parquet.ReadFile[row](path)
 			for _, r := range rows {
-				all.add(tally{1, int64(f.size), binary.BigEndian.Uint64([]byte(r.ID))})
+				all.Add(harness.Tally{Records: 1, Bytes: int64(f.size), Sum: binary.BigEndian.Uint64([]byte(r.ID))})
 			}
 			return err
 		}
@@ -135,7 +139,7 @@ func (f *files) readAll(context.Context) (all tally, err error) {
 		}
 		lines := bufio.NewScanner(plain)
 		for lines.Scan() {
-			all.count(lines.Bytes())
+			all.Count(lines.Bytes())
 		}
 		return lines.Err()
 	})

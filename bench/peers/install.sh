@@ -18,7 +18,7 @@ fetch() { # with the command $3..., unless $1 was already fetched as the file or
 	echo "$wanted" >"$stamp"
 }
 
-emulators() {
+kinesalite() {
 	mkdir -p "$into/npm"
 	cp $here/npm/{package.json,package-lock.json,.npmrc} "$into/npm"
 	npm ci --prefix "$into/npm" --loglevel=error
@@ -37,4 +37,4 @@ fi
 
 fetch benthos $here/benthos/go.mod env CGO_ENABLED=0 "${GO:-go}" -C $here/benthos build -trimpath -o "$into/benthos" .
 fetch kafka $here/kafka/pom.xml mvn -q -B -ntp -f $here/kafka/pom.xml dependency:copy-dependencies "-DoutputDirectory=$into/kafka"
-fetch npm $here/npm/package-lock.json emulators
+fetch npm $here/npm/package-lock.json kinesalite

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/runnel-io/runnel/bench/internal/harness"
 	"github.com/runnel-io/runnel/internal/testkit/freeport"
 )
 
@@ -39,7 +39,7 @@ jetstream { store_dir: data, sync_interval: always }
 cluster { name: peers, listen: %q, routes: [%s] }
 `
 
-func (j *jetStream) start(ctx context.Context, dir string) (*servers, error) {
+func (j *jetStream) start(ctx context.Context, dir string) (harness.Servers, error) {
 	addrs, err := freeport.Addrs(2 * replicas)
 	if err != nil {
 		return nil, err
@@ -49,24 +49,15 @@ func (j *jetStream) start(ctx context.Context, dir string) (*servers, error) {
 		routes = append(routes, fmt.Sprintf("%q", "nats://"+addr))
 	}
 	j.urls = map[string]string{}
-	s := &servers{}
+	var servers []harness.Command
 	for i := range replicas {
-		own := filepath.Join(dir, fmt.Sprint(i))
 		config := fmt.Sprintf(natsConfig, i, addrs[i], addrs[replicas+i], strings.Join(routes, ", "))
-		if err := errors.Join(os.MkdirAll(own, 0o700), os.WriteFile(filepath.Join(own, "nats.conf"), []byte(config), 0o600)); err != nil {
-			return nil, errors.Join(err, s.stop())
-		}
-		p, err := launch(own, nil, j.program, "-c", "nats.conf")
-		if err != nil {
-			return nil, errors.Join(err, s.stop())
-		}
-		s.processes = append(s.processes, p)
+		servers = append(servers, harness.Command{
+			Program: j.program, Args: []string{"-c", "nats.conf"}, Dir: filepath.Join(dir, fmt.Sprint(i)), Files: map[string]string{"nats.conf": config},
+		})
 		j.urls[fmt.Sprint("n", i)] = "nats://" + addrs[i]
 	}
-	if err := s.await(ctx, j.ready); err != nil {
-		return nil, errors.Join(err, s.stop())
-	}
-	return s, nil
+	return harness.Start(ctx, j.ready, servers...)
 }
 
 // ready makes a replicated stream, which needs all servers.
@@ -155,7 +146,7 @@ const natsPrefetch = 4 << 20
 
 // readAll uses the cheapest kind of consumer: in memory, unreplicated, without acknowledgements,
 // and read at the server that runs it.
-func (t *natsTopic) readAll(ctx context.Context) (read tally, err error) {
+func (t *natsTopic) readAll(ctx context.Context) (read harness.Tally, err error) {
 	made, err := t.leader.Stream(ctx, t.name)
 	if err != nil {
 		return read, err
@@ -185,7 +176,7 @@ func (t *natsTopic) readAll(ctx context.Context) (read tally, err error) {
 		if err != nil {
 			return read, err
 		}
-		read.count(m.Data())
+		read.Count(m.Data())
 	}
 	return read, nil
 }

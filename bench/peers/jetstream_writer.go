@@ -7,6 +7,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/synadia-io/orbit.go/jetstreamext"
+
+	"github.com/runnel-io/runnel/bench/internal/harness"
+	"github.com/runnel-io/runnel/client"
 )
 
 // natsWay is how a caller publishes.
@@ -19,9 +22,9 @@ const (
 	atomically     natsWay = "atomic" // a stream with allow_atomic
 )
 
-// writer gives records no key: a subject for each would cost the servers more, and a
+// Writer gives records no key: a subject for each would cost the servers more, and a
 // header too.
-func (t *natsTopic) writer(context.Context, int) (writer, error) {
+func (t *natsTopic) Writer(context.Context, int) (harness.Writer, error) {
 	switch t.way {
 	case fastIngest:
 		w, err := jetstreamext.NewFastPublisher(t.leader, jetstreamext.FastPublishFlowControl{Flow: 500, MaxOutstandingAcks: 3, AckTimeout: time.Minute})
@@ -37,16 +40,16 @@ func (t *natsTopic) writer(context.Context, int) (writer, error) {
 // natsWriter waits for each record.
 type natsWriter struct{ *natsTopic }
 
-func (w natsWriter) put(ctx context.Context, records []record) error {
+func (w natsWriter) Put(ctx context.Context, records []client.Record) error {
 	for _, r := range records {
-		if _, err := w.leader.Publish(ctx, w.name, r.data); err != nil {
+		if _, err := w.leader.Publish(ctx, w.name, r.Data); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (w natsWriter) flush(context.Context) error { return nil }
+func (w natsWriter) Flush(context.Context) error { return nil }
 
 // asyncWriter has as many records under way as the client allows, and looks at the
 // answers of one batch while the next is sent.
@@ -55,21 +58,21 @@ type asyncWriter struct {
 	last   []jetstream.PubAckFuture
 }
 
-func (w *asyncWriter) put(ctx context.Context, records []record) error {
+func (w *asyncWriter) Put(ctx context.Context, records []client.Record) error {
 	sent := make([]jetstream.PubAckFuture, 0, len(records))
 	for _, r := range records {
-		f, err := w.stream.leader.PublishAsync(w.stream.name, r.data, jetstream.WithStallWait(time.Minute))
+		f, err := w.stream.leader.PublishAsync(w.stream.name, r.Data, jetstream.WithStallWait(time.Minute))
 		if err != nil {
 			return err
 		}
 		sent = append(sent, f)
 	}
-	err := w.flush(ctx)
+	err := w.Flush(ctx)
 	w.last = sent
 	return err
 }
 
-func (w *asyncWriter) flush(ctx context.Context) error {
+func (w *asyncWriter) Flush(ctx context.Context) error {
 	for _, f := range w.last {
 		select {
 		case <-f.Ok():
@@ -89,16 +92,16 @@ type fastWriter struct {
 	publisher jetstreamext.FastPublisher
 }
 
-func (w fastWriter) put(_ context.Context, records []record) error {
+func (w fastWriter) Put(_ context.Context, records []client.Record) error {
 	for _, r := range records {
-		if _, err := w.publisher.Add(w.name, r.data); err != nil {
+		if _, err := w.publisher.Add(w.name, r.Data); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (w fastWriter) flush(ctx context.Context) error {
+func (w fastWriter) Flush(ctx context.Context) error {
 	_, err := w.publisher.Close(ctx)
 	return err
 }
@@ -106,13 +109,13 @@ func (w fastWriter) flush(ctx context.Context) error {
 // atomicWriter stores the records of a put together or not at all.
 type atomicWriter struct{ *natsTopic }
 
-func (w atomicWriter) put(ctx context.Context, records []record) error {
+func (w atomicWriter) Put(ctx context.Context, records []client.Record) error {
 	messages := make([]*nats.Msg, len(records))
 	for i, r := range records {
-		messages[i] = &nats.Msg{Subject: w.name, Data: r.data}
+		messages[i] = &nats.Msg{Subject: w.name, Data: r.Data}
 	}
 	_, err := jetstreamext.PublishMsgBatch(ctx, w.leader, messages)
 	return err
 }
 
-func (w atomicWriter) flush(context.Context) error { return nil }
+func (w atomicWriter) Flush(context.Context) error { return nil }

@@ -5,15 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/runnel-io/runnel/bench/internal/harness"
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testkit/freeport"
 )
 
@@ -51,7 +50,7 @@ var kafkaJVM = strings.Fields("-Xmx1G -Xms1G -server -XX:+UseG1GC -XX:MaxGCPause
 
 const kafkaCluster = "cnVubmVsLXBlZXJzLTAwMA" // any id will do
 
-func (k *kafka) start(ctx context.Context, dir string) (*servers, error) {
+func (k *kafka) start(ctx context.Context, dir string) (harness.Servers, error) {
 	addrs, err := freeport.Addrs(2 * replicas)
 	if err != nil {
 		return nil, err
@@ -68,28 +67,18 @@ func (k *kafka) start(ctx context.Context, dir string) (*servers, error) {
 	class := func(args ...string) []string {
 		return append(append([]string{"-cp", filepath.Join(jars, "*")}, kafkaJVM...), args...)
 	}
-	s := &servers{}
+	var brokers []harness.Command
 	for i := range replicas {
-		own := filepath.Join(dir, fmt.Sprint(i))
 		config := fmt.Sprintf(kafkaConfig, i, addrs[i], addrs[replicas+i], strings.Join(voters, ","))
-		if err := errors.Join(os.MkdirAll(own, 0o700), os.WriteFile(filepath.Join(own, "kafka.properties"), []byte(config), 0o600)); err != nil {
-			return nil, errors.Join(err, s.stop())
+		java := harness.Command{Program: "java", Dir: filepath.Join(dir, fmt.Sprint(i)), Files: map[string]string{"kafka.properties": config}}
+		java.Args = class("-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format", "-t", kafkaCluster, "-c", "kafka.properties")
+		if _, err := java.Run(ctx); err != nil {
+			return nil, fmt.Errorf("format the storage of a broker: %w", err)
 		}
-		format := exec.CommandContext(ctx, "java", class("-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format", "-t", kafkaCluster, "-c", "kafka.properties")...)
-		format.Dir = own
-		if out, err := format.CombinedOutput(); err != nil {
-			return nil, errors.Join(fmt.Errorf("format the storage of a broker: %w\n%s", err, out), s.stop())
-		}
-		p, err := launch(own, nil, "java", class("kafka.Kafka", "kafka.properties")...)
-		if err != nil {
-			return nil, errors.Join(err, s.stop())
-		}
-		s.processes = append(s.processes, p)
+		java.Args = class("kafka.Kafka", "kafka.properties")
+		brokers = append(brokers, java)
 	}
-	if err := s.await(ctx, k.ready); err != nil {
-		return nil, errors.Join(err, s.stop())
-	}
-	return s, nil
+	return harness.Start(ctx, k.ready, brokers...)
 }
 
 func (k *kafka) ready(ctx context.Context) error {
@@ -134,16 +123,14 @@ type kafkaTopic struct {
 	seeds  []string
 	name   string
 	waits  bool
-
-	mu     sync.Mutex
-	failed error // of a record that nobody waited for
+	failed firstError
 }
 
-func (t *kafkaTopic) writer(context.Context, int) (writer, error) { return t, nil }
+func (t *kafkaTopic) Writer(context.Context, int) (harness.Writer, error) { return t, nil }
 
-func (t *kafkaTopic) put(ctx context.Context, records []record) error {
+func (t *kafkaTopic) Put(ctx context.Context, records []client.Record) error {
 	for _, r := range records {
-		one := &kgo.Record{Key: []byte(r.key), Value: r.data}
+		one := &kgo.Record{Key: []byte(r.PartitionKey), Value: r.Data}
 		if t.waits {
 			if err := t.client.ProduceSync(ctx, one).FirstErr(); err != nil {
 				return err
@@ -155,19 +142,10 @@ func (t *kafkaTopic) put(ctx context.Context, records []record) error {
 	return nil
 }
 
-func (t *kafkaTopic) answered(_ *kgo.Record, err error) {
-	if err != nil {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.failed = errors.Join(t.failed, err)
-	}
-}
+func (t *kafkaTopic) answered(_ *kgo.Record, err error) { t.failed.note(err) }
 
-func (t *kafkaTopic) flush(ctx context.Context) error {
-	err := t.client.Flush(ctx)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return errors.Join(err, t.failed)
+func (t *kafkaTopic) Flush(ctx context.Context) error {
+	return errors.Join(t.client.Flush(ctx), t.failed.err())
 }
 
 func (t *kafkaTopic) drop(ctx context.Context) error {
@@ -176,7 +154,7 @@ func (t *kafkaTopic) drop(ctx context.Context) error {
 	return err
 }
 
-func (t *kafkaTopic) readAll(ctx context.Context) (read tally, err error) {
+func (t *kafkaTopic) readAll(ctx context.Context) (read harness.Tally, err error) {
 	ends, err := kadm.NewClient(t.client).ListEndOffsets(ctx, t.name)
 	if err == nil {
 		err = ends.Error()
@@ -191,12 +169,12 @@ func (t *kafkaTopic) readAll(ctx context.Context) (read tally, err error) {
 		return read, err
 	}
 	defer c.Close()
-	for read.records < want {
+	for read.Records < want {
 		fetched := c.PollFetches(ctx)
 		if err := errors.Join(fetched.Err(), ctx.Err()); err != nil {
 			return read, err
 		}
-		fetched.EachRecord(func(r *kgo.Record) { read.count(r.Value) })
+		fetched.EachRecord(func(r *kgo.Record) { read.Count(r.Value) })
 	}
 	return read, nil
 }

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"net"
 	"path/filepath"
+	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/runnel-io/runnel/bench/internal/harness"
 	loads "github.com/runnel-io/runnel/bench/load"
 	"github.com/runnel-io/runnel/bench/overaws"
 	"github.com/runnel-io/runnel/client"
@@ -15,53 +15,38 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// emulator is a server of the AWS protocol that runs on Node.js.
-type emulator struct {
-	name    string
-	modules string // directory of its packages
-	script  string // below it
-	env     func(port string) []string
-	args    func(port string) []string
-
-	addr string
+// kinesalite is an emulator of Kinesis that runs on Node.js.
+type kinesalite struct {
+	script string
+	addr   string
 }
 
-func (e *emulator) setup() string { return e.name + ", in memory" }
+func (k *kinesalite) setup() string { return "kinesalite 3.3.3, in memory" }
 
-func (e *emulator) start(ctx context.Context, dir string) (*servers, error) {
-	addrs, err := freeport.Addrs(2)
+func (k *kinesalite) start(ctx context.Context, dir string) (harness.Servers, error) {
+	script, err := filepath.Abs(k.script)
 	if err != nil {
 		return nil, err
 	}
-	e.addr = addrs[0]
-	script, err := filepath.Abs(filepath.Join(e.modules, e.script))
-	if err != nil {
+	if k.addr, err = freeport.Addr(); err != nil {
 		return nil, err
 	}
-	_, port, _ := net.SplitHostPort(e.addr)
-	_, other, _ := net.SplitHostPort(addrs[1])
-	env := append(e.env(port), "KINESIS_MOCK_TLS_PORT="+other, "KINESIS_MOCK_CERT_PATH="+filepath.Join(filepath.Dir(script), "server.json"))
-	p, err := launch(dir, env, "node", append([]string{script}, e.args(port)...)...)
-	if err != nil {
-		return nil, err
-	}
-	s := &servers{processes: []*process{p}}
-	err = s.await(ctx, func(ctx context.Context) error {
-		return withService(e.addr, func(c *overaws.Service) error {
-			if _, err := c.Shards(ctx, "none"); stream.CodeOf(err) != stream.CodeNotFound {
-				return err
-			}
-			return nil
-		})
+	_, port, _ := net.SplitHostPort(k.addr)
+	args := []string{script, "--port", port, "--createStreamMs", "0", "--deleteStreamMs", "0", "--shardLimit", "100"}
+	return harness.Start(ctx, k.ready, harness.Command{Program: "node", Args: args, Dir: dir})
+}
+
+func (k *kinesalite) ready(ctx context.Context) error {
+	return withService(k.addr, func(c *overaws.Service) error {
+		if _, err := c.Shards(ctx, "none"); stream.CodeOf(err) != stream.CodeNotFound {
+			return err
+		}
+		return nil
 	})
-	if err != nil {
-		return nil, errors.Join(err, s.stop())
-	}
-	return s, nil
 }
 
-func (e *emulator) open(ctx context.Context, name string, _ load) (topic, error) {
-	return openKinesis(ctx, []string{e.addr}, name)
+func (k *kinesalite) open(ctx context.Context, name string, _ load) (topic, error) {
+	return openKinesis(ctx, []string{k.addr}, name)
 }
 
 // service is the client of runnel bench: an SDK takes more of the cores to read an answer than
@@ -86,12 +71,12 @@ type kinesisStream struct {
 }
 
 func openKinesis(ctx context.Context, addrs []string, name string) (topic, error) {
-	ctx, cancel := context.WithTimeout(ctx, readyPatience)
+	ctx, cancel := context.WithTimeout(ctx, 90*time.Second)
 	defer cancel()
 	return &kinesisStream{addrs, name}, withService(addrs[0], func(c *overaws.Service) error { return c.Create(ctx, name, shards) })
 }
 
-func (s *kinesisStream) writer(_ context.Context, caller int) (writer, error) {
+func (s *kinesisStream) Writer(_ context.Context, caller int) (harness.Writer, error) {
 	c, err := service(s.addrs[caller%len(s.addrs)])
 	return kinesisWriter{c, s.name}, err
 }
@@ -101,12 +86,8 @@ type kinesisWriter struct {
 	name    string
 }
 
-func (w kinesisWriter) put(ctx context.Context, records []record) error {
-	batch := make([]client.Record, len(records))
-	for i, r := range records {
-		batch[i] = client.Record{Data: r.data, PartitionKey: r.key}
-	}
-	results, err := w.service.Putter(w.name).Put(ctx, loads.NewBatch(batch))
+func (w kinesisWriter) Put(ctx context.Context, records []client.Record) error {
+	results, err := w.service.Putter(w.name).Put(ctx, loads.NewBatch(records))
 	for _, r := range results {
 		if r.Err != nil {
 			return r.Err
@@ -115,13 +96,13 @@ func (w kinesisWriter) put(ctx context.Context, records []record) error {
 	return err
 }
 
-func (w kinesisWriter) flush(context.Context) error { return w.service.Close() }
+func (w kinesisWriter) Flush(context.Context) error { return w.service.Close() }
 
 func (s *kinesisStream) drop(ctx context.Context) error {
 	return withService(s.addrs[0], func(c *overaws.Service) error { return c.Delete(ctx, s.name) })
 }
 
-func (s *kinesisStream) readAll(ctx context.Context) (all tally, err error) {
+func (s *kinesisStream) readAll(ctx context.Context) (all harness.Tally, err error) {
 	var ids []string
 	err = withService(s.addrs[0], func(c *overaws.Service) (err error) {
 		ids, err = c.Shards(ctx, s.name)
@@ -130,29 +111,21 @@ func (s *kinesisStream) readAll(ctx context.Context) (all tally, err error) {
 	if err != nil {
 		return all, err
 	}
-	parts := make([]tally, len(ids))
-	group, ctx := errgroup.WithContext(ctx)
-	for i, id := range ids {
-		group.Go(func() error {
-			return withService(s.addrs[i%len(s.addrs)], func(c *overaws.Service) error { return s.readShard(ctx, c, id, &parts[i]) })
-		})
-	}
-	err = group.Wait()
-	for _, p := range parts {
-		all.add(p)
-	}
-	return all, err
+	return harness.Concurrently(ctx, len(ids), func(ctx context.Context, i int) (read harness.Tally, err error) {
+		err = withService(s.addrs[i%len(s.addrs)], func(c *overaws.Service) error { return s.readShard(ctx, c, ids[i], &read) })
+		return read, err
+	})
 }
 
 var errAllRead = errors.New("all is read")
 
-func (s *kinesisStream) readShard(ctx context.Context, c *overaws.Service, shard string, read *tally) error {
+func (s *kinesisStream) readShard(ctx context.Context, c *overaws.Service, shard string, read *harness.Tally) error {
 	err := c.Poller(s.name, 0).Read(ctx, shard, loads.From{}, func(page *loads.Chunk) error {
-		before := read.records
+		before := read.Records
 		for r := range page.Records {
-			read.count(r.Data)
+			read.Count(r.Data)
 		}
-		if page.CaughtUp && read.records == before {
+		if page.CaughtUp && read.Records == before {
 			return errAllRead
 		}
 		return nil

@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sys/unix"
+
+	"github.com/runnel-io/runnel/bench/internal/harness"
 )
 
 // limit writes entries of a size to three files at the same time and syncs each, one
 // entry after the other: no code of anybody, no network, no caller.
-func limit(ctx context.Context, dir string, entry int, length time.Duration) (o outcome, err error) {
+func limit(ctx context.Context, dir string, entry int, length time.Duration) (o harness.Outcome, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return o, err
 	}
@@ -25,24 +26,19 @@ func limit(ctx context.Context, dir string, entry int, length time.Duration) (o 
 		}
 		defer func() { err = errors.Join(err, files[i].Close(), os.Remove(files[i].Name())) }()
 	}
-	src := newSource(entry)
+	src := harness.Pooled(entry)
 	begun := time.Now()
 	for time.Since(begun) < length && ctx.Err() == nil {
-		data := src.take(1)[0].data
+		data := src.Take(1)[0].Data
 		var all errgroup.Group
 		for _, f := range files {
-			all.Go(func() error {
-				if _, err := f.Write(data); err != nil {
-					return err
-				}
-				return unix.Fdatasync(int(f.Fd()))
-			})
+			all.Go(func() error { return harness.WriteSynced(f, data) })
 		}
 		if err := all.Wait(); err != nil {
 			return o, err
 		}
-		o.put.count(data)
+		o.Count(data)
 	}
-	o.took = time.Since(begun)
+	o.Took = time.Since(begun)
 	return o, ctx.Err()
 }

@@ -2,12 +2,9 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"slices"
-	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/runnel-io/runnel/bench/internal/harness"
 )
 
 // load is what callers do: each puts, and goes on when its client lets it.
@@ -31,71 +28,31 @@ func (l load) queues() bool { return l.receivers > 0 }
 
 func (l load) waits() bool { return l.batch == 1 }
 
-// outcome is what became of a load.
-type outcome struct {
-	put   tally
-	took  time.Duration   // until everything was stored
-	waits []time.Duration // of single puts or paced deliveries, in ascending order
-}
-
-// run puts for about so long. What it returns was all acknowledged.
-func (l load) run(ctx context.Context, t topic, src *source, length time.Duration) (outcome, error) {
-	return l.runUntil(ctx, t, src, func(elapsed time.Duration, _ tally) bool { return elapsed >= length })
-}
-
-// fill puts at least so many bytes. The amount does not depend on the system's speed.
-func (l load) fill(ctx context.Context, t topic, bytes int64) (tally, error) {
-	o, err := l.runUntil(ctx, t, newSource(l.size), func(_ time.Duration, put tally) bool { return put.bytes*int64(l.callers) >= bytes })
-	return o.put, err
-}
-
-// stopRule reports whether a caller has finished, given the records that it has put.
-type stopRule func(elapsed time.Duration, put tally) bool
-
-func (l load) runUntil(ctx context.Context, t topic, src *source, done stopRule) (o outcome, err error) {
-	writers := make([]writer, l.callers)
-	for i := range writers {
-		if writers[i], err = t.writer(ctx, i); err != nil {
-			return o, err
-		}
+// source returns new records for the load.
+func (l load) source() *harness.Source {
+	if l.files {
+		return harness.Words(l.size)
 	}
-	var mu sync.Mutex
-	group, ctx := errgroup.WithContext(ctx)
-	begun := time.Now()
-	for _, w := range writers {
-		group.Go(func() error {
-			put, waits, err := l.call(ctx, w, src, begun, done)
-			mu.Lock()
-			defer mu.Unlock()
-			o.put.add(put)
-			o.waits = append(o.waits, waits...)
-			return err
-		})
+	return harness.Pooled(l.size)
+}
+
+// run puts for about so long. Only single puts have a latency, because some clients do not wait for a batch.
+func (l load) run(ctx context.Context, t topic, src *harness.Source, length time.Duration) (harness.Outcome, error) {
+	o, err := harness.Puts{Callers: l.callers, Batch: l.batch, Duration: length}.Run(ctx, t, src)
+	if !l.waits() {
+		o.Latencies = nil
 	}
-	err = group.Wait()
-	o.took = time.Since(begun)
-	slices.Sort(o.waits)
 	return o, err
 }
 
-// call puts at least once, however late it begins.
-func (l load) call(ctx context.Context, w writer, src *source, begun time.Time, done stopRule) (put tally, waits []time.Duration, err error) {
-	for now, first := time.Now(), true; first || !done(now.Sub(begun), put); first = false {
-		records := src.take(l.batch)
-		if err := w.put(ctx, records); err != nil {
-			return put, nil, fmt.Errorf("put record %d and following: %w", records[0].number(), err)
-		}
-		for _, r := range records {
-			put.count(r.data)
-		}
-		after := time.Now()
-		if l.waits() {
-			waits = append(waits, after.Sub(now))
-		}
-		now = after
-	}
-	if err := w.flush(ctx); err != nil {
-		return put, nil, fmt.Errorf("flush: %w", err)
-	}
-	return put, waits, nil
+// fill puts at least so many bytes. The amount does not depend on the system's speed.
+func (l load) fill(ctx context.Context, t topic, bytes int64) (harness.Tally, error) {
+	o, err := harness.Puts{Callers: l.callers, Batch: l.batch, Bytes: bytes}.Run(ctx, t, l.source())
+	return o.Tally, err
+}
+
+// sameData is like Tally.Check without the keys, which JetStream and files do not store.
+func sameData(put, read harness.Tally) error {
+	put.KeyBytes, read.KeyBytes = 0, 0
+	return put.Check(read)
 }

@@ -5,24 +5,16 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
+	"maps"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/runnel-io/runnel/bench/internal/harness"
 )
 
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	if err := run(ctx, os.Args[1:]); err != nil && !errors.Is(err, flag.ErrHelp) {
-		fmt.Fprintln(os.Stderr, "peers:", err)
-		stop()
-		os.Exit(1) //nolint:gocritic // stop has run
-	}
-}
+func main() { harness.Main("peers", run) }
 
 // options are what the command line says.
 type options struct {
@@ -84,7 +76,7 @@ func run(ctx context.Context, args []string) error {
 }
 
 func (o options) measure(ctx context.Context, r *results) (err error) {
-	if r.Machine, err = machine(); err != nil {
+	if r.Machine, err = harness.Machine(o.dir); err != nil {
 		return err
 	}
 	chosen := choose(contenders(o.runnel, o.peers, natsWay(o.nats)), o.loads, o.systems)
@@ -98,7 +90,7 @@ func (o options) measure(ctx context.Context, r *results) (err error) {
 			first = max(first, r.nextRound(l.name))
 		}
 	}
-	turns := &rounds{systems: chosen, dir: o.dir, warm: o.warm, length: o.length, fill: int64(o.fill) * 1e6, sayf: sayf}
+	turns := &rounds{systems: chosen, dir: o.dir, warm: o.warm, length: o.length, fill: int64(o.fill) * 1e6}
 	samples, err := turns.run(ctx, first, o.rounds)
 	r.Samples = append(r.Samples, samples...)
 	return err
@@ -118,37 +110,14 @@ func choose(all []contender, loads, systems string) (chosen []contender) {
 	return chosen
 }
 
-func sayf(format string, args ...any) {
-	fmt.Fprintf(os.Stderr, time.Now().Format("15:04:05 ")+format+"\n", args...)
-}
-
-func (o options) publish(r *results) (err error) {
-	tables := r.tables()
-	fmt.Println(r.Machine)
-	for _, t := range tables {
-		err = errors.Join(err, t.text(os.Stdout))
+func (o options) publish(r *results) error {
+	var setups strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(r.Setups)) {
+		fmt.Fprintf(&setups, "- %s: %s\n", name, r.Setups[name])
 	}
-	err = errors.Join(err, r.targets().text(os.Stdout))
-	r.sayVersions(os.Stdout)
-	if o.markdown == "" || err != nil {
-		return err
+	fmt.Print(r.Machine, "\n", harness.Text(append(r.tables(), r.targets())...), setups.String())
+	if o.markdown == "" {
+		return nil
 	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s.\n\n", r.Machine)
-	for _, t := range tables {
-		err = errors.Join(err, t.markdown(&b))
-	}
-	r.sayVersions(&b)
-	return errors.Join(err, os.WriteFile(o.markdown, []byte(b.String()), 0o644))
-}
-
-func (r *results) sayVersions(w io.Writer) {
-	keys := make([]string, 0, len(r.Setups))
-	for k := range r.Setups {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	for _, k := range keys {
-		fmt.Fprintf(w, "- %s: %s\n", k, r.Setups[k])
-	}
+	return os.WriteFile(o.markdown, []byte(r.Machine+".\n\n"+harness.Markdown(r.tables()...)+setups.String()), 0o644)
 }

@@ -8,24 +8,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-)
 
-func TestSpread(t *testing.T) {
-	for _, c := range []struct {
-		values []float64
-		want   spread
-	}{
-		{nil, spread{}},
-		{[]float64{7}, spread{7, 7, 7}},
-		{[]float64{5, 1, 3}, spread{3, 1, 5}},
-		{[]float64{4, 1, 2, 9}, spread{3, 1, 9}},
-	} {
-		before := slices.Clone(c.values)
-		if got := spreadOf(c.values); got != c.want || !slices.Equal(before, c.values) {
-			t.Errorf("spread of %v is %v, not %v", before, got, c.want)
-		}
-	}
-}
+	"github.com/runnel-io/runnel/bench/internal/harness"
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/lib/retry"
+)
 
 // A slow minute slows both systems of a round: the ratio must not see it.
 func TestRatiosAreTakenRoundByRound(t *testing.T) {
@@ -38,24 +25,19 @@ func TestRatiosAreTakenRoundByRound(t *testing.T) {
 		{Load: "batch", System: jetStreams, Round: 1, Bytes: 1, Records: 1, Seconds: 1},
 	}}
 	got := ratiosOf(samplesOf(r.Samples, "single", runnelThree), samplesOf(r.Samples, "single", jetStreams), sample.rate)
-	if want := (spread{3, 3, 3}); got != want {
+	if want := (harness.Spread{Median: 3, Min: 3, Max: 3}); got != want {
 		t.Errorf("ratios %v, not %v", got, want)
 	}
 	if next := r.nextRound("single"); next != 4 {
 		t.Errorf("the next round is %d, not 4", next)
 	}
-	var out strings.Builder
-	for _, table := range append(r.tables(), r.targets()) {
-		if err := table.markdown(&out); err != nil {
-			t.Fatal(err)
-		}
-	}
+	out := harness.Markdown(append(r.tables(), r.targets())...)
 	for _, want := range []string{
 		"| JetStream, 3 nodes | 1,024 (128 to 9,216) | 1.0 | 3.00 (3.00 to 3.00) |",
 		"| single | throughput / JetStream, 3 nodes | ≥ 1.50 | 3.00 (3.00 to 3.00) | yes |",
 	} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("no %q in\n%s", want, out.String())
+		if !strings.Contains(out, want) {
+			t.Errorf("no %q in\n%s", want, out)
 		}
 	}
 }
@@ -63,54 +45,28 @@ func TestRatiosAreTakenRoundByRound(t *testing.T) {
 // memory is a topic that keeps records, and may lose some.
 type memory struct {
 	mu    sync.Mutex
-	kept  tally
+	kept  harness.Tally
 	loses bool
 }
 
-func (m *memory) writer(context.Context, int) (writer, error) { return m, nil }
+func (m *memory) Writer(context.Context, int) (harness.Writer, error) { return m, nil }
 
-func (m *memory) readAll(context.Context) (tally, error) { return m.kept, nil }
+func (m *memory) readAll(context.Context) (harness.Tally, error) { return m.kept, nil }
 
 func (m *memory) drop(context.Context) error { return nil }
 
-func (m *memory) flush(context.Context) error { return nil }
+func (m *memory) Flush(context.Context) error { return nil }
 
-func (m *memory) put(_ context.Context, records []record) error {
+func (m *memory) Put(_ context.Context, records []client.Record) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.loses {
 		records = records[1:]
 	}
 	for _, r := range records {
-		m.kept.count(r.data)
+		m.kept.Count(r.Data)
 	}
 	return nil
-}
-
-func TestWhatIsAcknowledgedIsCounted(t *testing.T) {
-	for _, loses := range []bool{false, true} {
-		l := load{callers: 4, batch: 10, size: 100}
-		m := &memory{loses: loses}
-		o, err := l.run(t.Context(), m, newSource(l.size), time.Millisecond)
-		if err != nil || o.put.records == 0 || o.put.bytes != 100*o.put.records {
-			t.Fatalf("%+v, %v", o, err)
-		}
-		read, _ := m.readAll(t.Context())
-		if err := o.put.same(read); (err != nil) != loses {
-			t.Errorf("lost %v: %v", loses, err)
-		}
-	}
-}
-
-// Asynchronous clients keep what they were given.
-func TestRecordsAreNotOverwritten(t *testing.T) {
-	src := newSource(16)
-	first := src.take(3)
-	data := string(first[2].data)
-	again := src.take(3)
-	if string(first[2].data) != data || first[2].number() != 2 || again[0].number() != 3 || again[0].key != "key-3" {
-		t.Errorf("%v, %v", first, again)
-	}
 }
 
 func TestUpperBounds(t *testing.T) {
@@ -124,7 +80,7 @@ func TestUpperBounds(t *testing.T) {
 		{"large", "throughput / JetStream, 3 nodes", "≥ 1.50", "1.00 (1.00 to 1.00)", "no"},
 		{"large", "p99 latency / JetStream, 3 nodes", "≤ 1.00", "2.00 (2.00 to 2.00)", "no"},
 	}
-	if got := r.targets().rows; !slices.EqualFunc(got, want, slices.Equal) {
+	if got := r.targets().Rows; !slices.EqualFunc(got, want, slices.Equal) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -134,7 +90,7 @@ func TestReplayFillsPartitionsEvenlyAndNoticesLoss(t *testing.T) {
 		first := &memory{}
 		both := partitioned{first, &memory{loses: loses}}
 		put, err := load{callers: 4, batch: 10, size: 100}.fill(t.Context(), both, 19_000)
-		if err != nil || put.bytes != 20_000 || first.kept.bytes != 10_000 {
+		if err != nil || put.Bytes != 20_000 || first.kept.Bytes != 10_000 {
 			t.Fatalf("put %+v, of which the first partition has %+v: %v", put, first.kept, err)
 		}
 		if _, err := readBack(t.Context(), both, put); (err != nil) != loses {
@@ -157,7 +113,7 @@ type channelQueue struct {
 	repeats bool
 }
 
-func (q *channelQueue) writer(context.Context, int) (writer, error) { return q, nil }
+func (q *channelQueue) Writer(context.Context, int) (harness.Writer, error) { return q, nil }
 
 func (q *channelQueue) receiver() (receiver, error) { return q, nil }
 
@@ -165,12 +121,12 @@ func (q *channelQueue) unacknowledged(context.Context) (uint64, error) {
 	return uint64(len(q.records)), nil
 }
 
-func (q *channelQueue) put(_ context.Context, records []record) error {
+func (q *channelQueue) Put(_ context.Context, records []client.Record) error {
 	if time.Sleep(time.Millisecond); q.repeats {
-		records = append([]record{records[1]}, records[1:]...)
+		records = append([]client.Record{records[1]}, records[1:]...)
 	}
 	for _, r := range records {
-		q.records <- r.data
+		q.records <- r.Data
 	}
 	return nil
 }
@@ -180,14 +136,16 @@ func (q *channelQueue) receive(_ context.Context, _ int, take func([]byte)) erro
 	return nil
 }
 
-func (q *channelQueue) acknowledge(ctx context.Context) error { return pause(ctx, time.Millisecond) }
+func (q *channelQueue) acknowledge(ctx context.Context) error {
+	return retry.Wait(ctx, time.Millisecond)
+}
 
 func TestQueueLoadsNoticeAWrongRecord(t *testing.T) {
 	for _, repeats := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			q := &channelQueue{records: make(chan []byte, 10_000), repeats: repeats}
 			run, _ := newQueueRun(load{callers: 2, batch: 5, size: 16, receivers: 3, receiveBatch: 4}, q)
-			for _, prepare := range []func(context.Context, *rounds) (func() (outcome, error), error){run.prepareBacklog, run.prepareHalfLoad} {
+			for _, prepare := range []func(context.Context, *rounds) (func() (harness.Outcome, error), error){run.prepareBacklog, run.prepareHalfLoad} {
 				measure, err := prepare(t.Context(), &rounds{warm: 50 * time.Millisecond, length: 100 * time.Millisecond, fill: 100_000})
 				if err == nil {
 					_, err = measure()

@@ -2,15 +2,15 @@ package main
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/runnel-io/runnel/bench/internal/harness"
 )
 
 // workQueue is the topic of a load that has receivers.
@@ -54,7 +54,7 @@ func (t *turn) work(ctx context.Context, l load, r *rounds) ([]sample, error) {
 			prepare = run.prepareHalfLoad
 		}
 		measured, err := prepare(ctx, r)
-		if err = errors.Join(err, t.servers.settle(ctx)); err != nil {
+		if err = errors.Join(err, t.settle(ctx)); err != nil {
 			return nil, fmt.Errorf("warm up: %w", err)
 		}
 		taken, err := t.account(ctx, l, measured)
@@ -81,14 +81,14 @@ func newQueueRun(l load, q workQueue) (run *queueRun, err error) {
 
 // prepareBacklog drains growing backlogs as a warm-up. It then puts one that takes about r.length to
 // drain at the last rate, and returns the function that drains it.
-func (q *queueRun) prepareBacklog(ctx context.Context, r *rounds) (func() (outcome, error), error) {
+func (q *queueRun) prepareBacklog(ctx context.Context, r *rounds) (func() (harness.Outcome, error), error) {
 	bytes, warm := int64(1), false
 	for {
 		put, err := q.fill(ctx, q.queue, bytes)
-		drain := func() (outcome, error) {
-			o, err := q.drain(ctx, put.records)
+		drain := func() (harness.Outcome, error) {
+			o, err := q.drain(ctx, put.Records)
 			if err == nil {
-				err = put.same(o.put)
+				err = sameData(put, o.Tally)
 			}
 			return o, err
 		}
@@ -100,41 +100,40 @@ func (q *queueRun) prepareBacklog(ctx context.Context, r *rounds) (func() (outco
 			return nil, err
 		}
 		next := r.warm
-		if warm = o.took >= r.warm/2 || bytes == r.fill; warm {
+		if warm = o.Took >= r.warm/2 || bytes == r.fill; warm {
 			next = r.length
 		}
-		bytes = min(r.fill, int64(float64(put.bytes)*next.Seconds()/o.took.Seconds()))
+		bytes = min(r.fill, int64(float64(put.Bytes)*next.Seconds()/o.Took.Seconds()))
 	}
 }
 
 // drain receives and acknowledges so many records. Receivers never ask for more than there will be,
 // because JetStream would wait to fill the batch.
-func (q *queueRun) drain(ctx context.Context, records int64) (o outcome, err error) {
+func (q *queueRun) drain(ctx context.Context, records int64) (o harness.Outcome, err error) {
 	var claimed atomic.Int64
 	var mu sync.Mutex
 	begun, batch := time.Now(), int64(q.receiveBatch)
-	o.put, err = readEach(ctx, len(q.receivers), func(ctx context.Context, i int) (got tally, err error) {
+	o.Tally, err = harness.Concurrently(ctx, len(q.receivers), func(ctx context.Context, i int) (got harness.Tally, err error) {
 		var waits []time.Duration
 		take := func(data []byte) {
-			if got.count(data); q.paced {
-				waits = append(waits, time.Since(dueTime(data)))
+			if got.Count(data); q.paced {
+				waits = append(waits, time.Since(harness.DueTime(data)))
 			}
 		}
 		for owed := int64(0); err == nil; {
-			more := batch - (owed - got.records)
+			more := batch - (owed - got.Records)
 			owed += max(0, min(more, records-claimed.Add(more)+more))
-			if owed == got.records {
+			if owed == got.Records {
 				break
 			}
-			err = handleBatch(ctx, q.receivers[i], int(owed-got.records), take)
+			err = handleBatch(ctx, q.receivers[i], int(owed-got.Records), take)
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		o.waits = append(o.waits, waits...)
+		o.Latencies = append(o.Latencies, waits...)
 		return got, err
 	})
-	o.took = time.Since(begun)
-	slices.Sort(o.waits)
+	o.Took = time.Since(begun)
 	return o, err
 }
 
@@ -150,70 +149,51 @@ func handleBatch(ctx context.Context, r receiver, limit int, take func([]byte)) 
 
 // prepareHalfLoad finds the rate at which records can be put, received and acknowledged at the same
 // time. It returns the function that measures latency at half of that rate.
-func (q *queueRun) prepareHalfLoad(ctx context.Context, r *rounds) (func() (outcome, error), error) {
-	src := newSource(q.size)
+func (q *queueRun) prepareHalfLoad(ctx context.Context, r *rounds) (func() (harness.Outcome, error), error) {
+	src := q.source()
 	if _, err := q.capacity(ctx, src, r.warm); err != nil {
 		return nil, err
 	}
 	rate, err := q.capacity(ctx, src, r.length)
-	return func() (outcome, error) { return q.atRate(ctx, src, rate/2, r.length) }, err
+	return func() (harness.Outcome, error) { return q.atRate(ctx, src, rate/2, r.length) }, err
 }
 
 // capacity has each receiver put a batch while it processes one, so that no backlog grows.
-func (q *queueRun) capacity(ctx context.Context, src *source, length time.Duration) (perSecond float64, err error) {
+func (q *queueRun) capacity(ctx context.Context, src *harness.Source, length time.Duration) (perSecond float64, err error) {
 	begun := time.Now()
-	all, err := readEach(ctx, len(q.receivers), func(ctx context.Context, i int) (got tally, err error) {
-		w, err := q.queue.writer(ctx, i)
-		for owed := int64(q.batch); err == nil && (got.records == 0 || time.Since(begun) < length); owed += int64(q.batch) {
+	all, err := harness.Concurrently(ctx, len(q.receivers), func(ctx context.Context, i int) (got harness.Tally, err error) {
+		w, err := q.queue.Writer(ctx, i)
+		for owed := int64(q.batch); err == nil && (got.Records == 0 || time.Since(begun) < length); owed += int64(q.batch) {
 			both, ctx := errgroup.WithContext(ctx)
-			both.Go(func() error { return w.put(ctx, src.take(q.batch)) })
-			for err == nil && got.records < owed {
-				err = handleBatch(ctx, q.receivers[i], int(owed-got.records), got.count)
+			both.Go(func() error { return w.Put(ctx, src.Take(q.batch)) })
+			for err == nil && got.Records < owed {
+				err = handleBatch(ctx, q.receivers[i], int(owed-got.Records), got.Count)
 			}
 			err = errors.Join(both.Wait(), err)
 		}
 		return got, err
 	})
-	return float64(all.records) / time.Since(begun).Seconds(), err
+	return float64(all.Records) / time.Since(begun).Seconds(), err
 }
 
 // atRate puts on a fixed schedule while the receivers wait. Latency counts from the time at which a
 // put was due, so it includes the put and any stall.
-func (q *queueRun) atRate(ctx context.Context, src *source, perSecond float64, length time.Duration) (o outcome, err error) {
-	interval := time.Duration(float64(q.batch) / perSecond * float64(time.Second))
-	puts, begun := 1+int(length/interval), time.Now()
-	var put tally
+func (q *queueRun) atRate(ctx context.Context, src *harness.Source, perSecond float64, length time.Duration) (o harness.Outcome, err error) {
+	putsEach := 1 + int(perSecond*length.Seconds())/(q.batch*q.callers)
+	records := int64(putsEach * q.batch * q.callers)
+	puts := harness.Puts{Callers: q.callers, Batch: q.batch, Rate: perSecond, Bytes: records * int64(q.size), Stamp: true}
+	var put harness.Outcome
 	both, ctx := errgroup.WithContext(ctx)
 	both.Go(func() (err error) {
-		o, err = q.drain(ctx, int64(puts*q.batch))
+		o, err = q.drain(ctx, records)
 		return err
 	})
 	both.Go(func() (err error) {
-		put, err = readEach(ctx, q.callers, func(ctx context.Context, i int) (put tally, err error) {
-			w, err := q.queue.writer(ctx, i)
-			for ; i < puts && err == nil; i += q.callers {
-				due, records := begun.Add(time.Duration(i)*interval), src.take(q.batch)
-				for _, r := range records {
-					setDueTime(r.data, due)
-					put.count(r.data)
-				}
-				if err = pause(ctx, time.Until(due)); err == nil {
-					err = w.put(ctx, records)
-				}
-			}
-			return put, err
-		})
+		put, err = puts.Run(ctx, q.queue, src)
 		return err
 	})
 	if err := both.Wait(); err != nil {
 		return o, err
 	}
-	return o, put.same(o.put)
+	return o, sameData(put.Tally, o.Tally)
 }
-
-// The due time follows a record's number.
-func setDueTime(data []byte, due time.Time) {
-	binary.BigEndian.PutUint64(data[8:], uint64(due.UnixNano()))
-}
-
-func dueTime(data []byte) time.Time { return time.Unix(0, int64(binary.BigEndian.Uint64(data[8:]))) }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"runtime"
-	"strings"
 )
 
 // results are all samples, and what they were taken on. A file of them can be added to,
@@ -53,13 +51,4 @@ func (r *results) nextRound(load string) int {
 		}
 	}
 	return next
-}
-
-func machine() (string, error) {
-	memory, err := named("/proc/meminfo", "MemTotal")
-	if err != nil {
-		return "", err
-	}
-	kernel, err := os.ReadFile("/proc/sys/kernel/osrelease")
-	return fmt.Sprintf("%d cores, %d GiB, Linux %s, %s", runtime.NumCPU(), memory>>20, strings.TrimSpace(string(kernel)), runtime.Version()), err
 }

@@ -7,6 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/runnel-io/runnel/bench/internal/harness"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 // sample is one system in one round.
@@ -35,7 +38,6 @@ type rounds struct {
 	warm    time.Duration // before each measurement, which is length long
 	length  time.Duration
 	fill    int64 // bytes that a replay reads, and the largest backlog of a queue
-	sayf    func(string, ...any)
 }
 
 // run returns the samples that were taken before an error with it.
@@ -66,7 +68,8 @@ func (r *rounds) turn(ctx context.Context, c contender, round int) (samples []sa
 	if err != nil {
 		return nil, fmt.Errorf("start: %w", err)
 	}
-	r.sayf("round %d: %s: started", round, c.name)
+	defer s.Kill()
+	harness.Logf("round %d: %s: started", round, c.name)
 	t := &turn{contender: c, servers: s, round: round, dir: dir}
 	for i, l := range c.loads {
 		warm := r.warm
@@ -85,15 +88,13 @@ func (r *rounds) turn(ctx context.Context, c contender, round int) (samples []sa
 			taken, err = t.take(ctx, l, warm, r.length)
 		}
 		if err != nil {
-			return samples, errors.Join(fmt.Errorf("%s: %w", l.name, err), s.stop())
+			return samples, fmt.Errorf("%s: %w", l.name, err)
 		}
 		r.report(taken)
 		samples = append(samples, taken...)
 	}
-	if err := s.stop(); err != nil {
-		return samples, err
-	}
 	if c.name == runnelThree {
+		s.Kill()
 		bare, err := r.limits(ctx, dir, samples)
 		r.report(bare)
 		return append(samples, bare...), err
@@ -103,7 +104,7 @@ func (r *rounds) turn(ctx context.Context, c contender, round int) (samples []sa
 
 func (r *rounds) report(samples []sample) {
 	for _, s := range samples {
-		r.sayf("round %d: %s: %s: %.1f MB/s", s.Round, s.System, s.Load, s.rate()/1e6)
+		harness.Logf("round %d: %s: %s: %.1f MB/s", s.Round, s.System, s.Load, s.rate()/1e6)
 	}
 }
 
@@ -117,7 +118,7 @@ func (r *rounds) limits(ctx context.Context, dir string, ours []sample) (samples
 			if err != nil {
 				return samples, err
 			}
-			bare := o.sample(l, bareLoop, s.Round)
+			bare := newSample(o, l, bareLoop, s.Round)
 			bare.Entry = s.Entry
 			samples = append(samples, bare)
 		}
@@ -128,17 +129,14 @@ func (r *rounds) limits(ctx context.Context, dir string, ours []sample) (samples
 // turn is a system while it runs.
 type turn struct {
 	contender
-	servers *servers
+	servers harness.Servers
 	round   int
 	dir     string // holds the servers' data
 }
 
 // take measures a load, and then reading back what it put, each time with a new topic.
 func (t *turn) take(ctx context.Context, l load, warm, length time.Duration) ([]sample, error) {
-	src := newSource(l.size)
-	if l.files {
-		src = newWords(l.size)
-	}
+	src := l.source()
 	if _, err := t.with(ctx, l, l.name+"-warm", func(to topic) ([]sample, error) {
 		_, err := l.run(ctx, to, src, warm)
 		return nil, err
@@ -156,17 +154,17 @@ func (t *turn) with(ctx context.Context, l load, name string, do func(topic) ([]
 	}
 	taken, err := do(to)
 	if err = errors.Join(err, to.drop(ctx)); err == nil {
-		err = t.servers.settle(ctx)
+		err = t.settle(ctx)
 	}
 	return taken, err
 }
 
 // measure fails if anything that was acknowledged is not there.
-func (t *turn) measure(ctx context.Context, l load, to topic, src *source, length time.Duration) ([]sample, error) {
-	var put tally
-	stored, err := t.account(ctx, l, func() (outcome, error) {
+func (t *turn) measure(ctx context.Context, l load, to topic, src *harness.Source, length time.Duration) ([]sample, error) {
+	var put harness.Tally
+	stored, err := t.account(ctx, l, func() (harness.Outcome, error) {
 		o, err := l.run(ctx, to, src, length)
-		put = o.put
+		put = o.Tally
 		return o, err
 	})
 	if err != nil {
@@ -176,7 +174,7 @@ func (t *turn) measure(ctx context.Context, l load, to topic, src *source, lengt
 		_, err := readBack(ctx, to, put)
 		return []sample{stored}, err
 	}
-	read, err := t.account(ctx, getRecords, func() (outcome, error) { return readBack(ctx, to, put) })
+	read, err := t.account(ctx, getRecords, func() (harness.Outcome, error) { return readBack(ctx, to, put) })
 	if err != nil {
 		return []sample{stored}, err
 	}
@@ -185,40 +183,64 @@ func (t *turn) measure(ctx context.Context, l load, to topic, src *source, lengt
 
 // account makes a sample of what do does, with all that the servers take for it until
 // they have nothing left to write.
-func (t *turn) account(ctx context.Context, l load, do func() (outcome, error)) (sample, error) {
-	before, err := t.servers.account(ctx)
+func (t *turn) account(ctx context.Context, l load, do func() (harness.Outcome, error)) (sample, error) {
+	before, logBefore, err := t.usage(ctx)
 	if err != nil {
 		return sample{}, err
 	}
-	own, err := usageOf(os.Getpid())
-	if err != nil {
-		return sample{}, err
-	}
+	own, errBefore := harness.OwnUsage()
 	o, err := do()
-	if err != nil {
+	ownAfter, errAfter := harness.OwnUsage()
+	if err := errors.Join(err, errBefore, errAfter); err != nil {
 		return sample{}, err
 	}
-	ownAfter, err := usageOf(os.Getpid())
-	if err != nil {
+	if err := t.settle(ctx); err != nil {
 		return sample{}, err
 	}
-	if err := t.servers.settle(ctx); err != nil {
-		return sample{}, err
-	}
-	after, err := t.servers.account(ctx)
-	taken := o.sample(l, t.name, t.round)
-	taken.LoadCPU = (ownAfter.cpu - own.cpu).Seconds()
-	taken.CPU, taken.Written = (after.cpu - before.cpu).Seconds(), after.written-before.written
-	if entries := after.entries - before.entries; entries > 0 {
-		taken.Entry = int((after.logged - before.logged) / entries)
+	after, logAfter, err := t.usage(ctx)
+	taken, used := newSample(o, l, t.name, t.round), after.Since(before)
+	taken.LoadCPU = ownAfter.Since(own).CPU.Seconds()
+	taken.CPU, taken.Written = used.CPU.Seconds(), used.Written+logAfter.unflushed-logBefore.unflushed
+	if entries := logAfter.entries - logBefore.entries; entries > 0 {
+		taken.Entry = int((logAfter.bytes - logBefore.bytes) / entries)
 	}
 	return taken, err
 }
 
-func (o outcome) sample(l load, system string, round int) sample {
-	s := sample{Load: l.name, System: system, Round: round, Records: o.put.records, Bytes: o.put.bytes, Seconds: o.took.Seconds()}
-	if n := len(o.waits); n > 0 {
-		s.P50, s.P99 = o.waits[n/2].Seconds(), o.waits[n*99/100].Seconds()
+func (t *turn) usage(ctx context.Context) (used harness.Usage, log logCounts, err error) {
+	used, err = t.servers.Usage()
+	if counter, ok := t.system.(logCounter); ok && err == nil {
+		log, err = counter.logCounts(ctx)
+	}
+	return used, log, err
+}
+
+const (
+	quietFor     = 500 * time.Millisecond
+	quietBytes   = 256 << 10
+	quietTimeout = 20 * time.Second
+)
+
+// settle waits until the servers write nothing more, so that the next load does not pay for this one.
+func (t *turn) settle(ctx context.Context) error {
+	before, err := t.servers.Usage()
+	for begun := time.Now(); err == nil && time.Since(begun) < quietTimeout; {
+		if err := retry.Wait(ctx, quietFor); err != nil {
+			return err
+		}
+		var now harness.Usage
+		if now, err = t.servers.Usage(); now.Since(before).Written < quietBytes {
+			break
+		}
+		before = now
+	}
+	return err
+}
+
+func newSample(o harness.Outcome, l load, system string, round int) sample {
+	s := sample{Load: l.name, System: system, Round: round, Records: o.Records, Bytes: o.Bytes, Seconds: o.Took.Seconds()}
+	if len(o.Latencies) > 0 {
+		s.P50, s.P99 = o.Latencies.At(0.5).Seconds(), o.Latencies.At(0.99).Seconds()
 	}
 	return s
 }

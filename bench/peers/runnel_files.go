@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 const toRows = `{"ExtendedS3DestinationConfiguration": {
@@ -20,11 +21,8 @@ const toRows = `{"ExtendedS3DestinationConfiguration": {
 }}`
 
 // openFiles makes a delivery stream to a directory of the node.
-func (r *runnel) openFiles(ctx context.Context, name string, l load) (topic, error) {
-	c, err := client.New(r.grpc[0], client.WithConnections(runnelConnections), client.WithTimeout(time.Minute), client.WithAttemptTimeout(time.Minute))
-	if err != nil {
-		return nil, err
-	}
+func (r *runnel) openFiles(ctx context.Context, c *client.Client, name string, l load) (topic, error) {
+	var err error
 	if l.name == rows.name {
 		columns := []client.Column{{Name: "id", Type: "string"}, {Name: "level", Type: "string"}, {Name: "path", Type: "string"}, {Name: "text", Type: "string"}}
 		if _, err = c.PutSchema(ctx, client.Schema{Database: "peers", Table: "rows", Columns: columns}); err == nil {
@@ -36,9 +34,9 @@ func (r *runnel) openFiles(ctx context.Context, name string, l load) (topic, err
 	for err == nil {
 		var d client.DeliveryInfo
 		if d, err = c.DescribeDelivery(ctx, name); err == nil && d.Status == "ACTIVE" {
-			return &files{dir: filepath.Join(r.dir, "1", "data", "delivery", name), size: l.size, to: &deliveryStream{c, name}}, nil
+			return &files{dir: filepath.Join(r.running.DataDir(0), "delivery", name), size: l.size, to: &deliveryStream{c, name}}, nil
 		}
-		err = errors.Join(err, pause(ctx, readyEvery))
+		err = errors.Join(err, retry.Wait(ctx, 100*time.Millisecond))
 	}
 	return nil, errors.Join(err, c.Close())
 }
@@ -48,10 +46,10 @@ type deliveryStream struct {
 	name   string
 }
 
-func (d *deliveryStream) put(ctx context.Context, records []record) error {
+func (d *deliveryStream) Put(ctx context.Context, records []client.Record) error {
 	all := make([][]byte, len(records))
 	for i, r := range records {
-		all[i] = append(r.data, '\n')
+		all[i] = append(r.Data, '\n')
 	}
 	results, err := d.client.PutDelivery(ctx, d.name, all)
 	for i := range results {

@@ -3,8 +3,8 @@ package main
 import (
 	"context"
 	"errors"
-	"sync"
 
+	"github.com/runnel-io/runnel/bench/internal/harness"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/producer"
 )
@@ -13,43 +13,32 @@ import (
 type producerStream struct {
 	*runnelStream
 	producer *producer.Producer
-
-	mu     sync.Mutex
-	failed error // of a record that nobody waited for
+	failed   firstError
 }
 
 func newProducerStream(s *runnelStream) (topic, error) {
-	p, err := producer.New(s.client, s.name, producer.Config{})
+	p, err := producer.New(s.Client, s.Name, producer.Config{})
 	if err != nil {
-		return nil, errors.Join(err, s.client.Close())
+		return nil, errors.Join(err, s.Client.Close())
 	}
 	return &producerStream{runnelStream: s, producer: p}, nil
 }
 
-func (s *producerStream) writer(context.Context, int) (writer, error) { return s, nil }
+func (s *producerStream) Writer(context.Context, int) (harness.Writer, error) { return s, nil }
 
-func (s *producerStream) put(ctx context.Context, records []record) error {
+func (s *producerStream) Put(ctx context.Context, records []client.Record) error {
 	for _, r := range records {
-		if err := s.producer.Put(ctx, client.Record{PartitionKey: r.key, Data: r.data}, s.answered); err != nil {
+		if err := s.producer.Put(ctx, r, s.answered); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *producerStream) answered(r producer.Result) {
-	if r.Err != nil {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.failed = errors.Join(s.failed, r.Err)
-	}
-}
+func (s *producerStream) answered(r producer.Result) { s.failed.note(r.Err) }
 
-func (s *producerStream) flush(ctx context.Context) error {
-	err := s.producer.Flush(ctx)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return errors.Join(err, s.failed)
+func (s *producerStream) Flush(ctx context.Context) error {
+	return errors.Join(s.producer.Flush(ctx), s.failed.err())
 }
 
 func (s *producerStream) drop(ctx context.Context) error {

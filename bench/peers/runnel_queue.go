@@ -26,14 +26,14 @@ func openRunnelQueue(ctx context.Context, s *runnelStream) (topic, error) {
 }
 
 func (q *runnelQueue) create(ctx context.Context) error {
-	if err := q.client.SetMode(ctx, q.name, client.OnDemand); err != nil {
+	if err := q.Client.SetMode(ctx, q.Name, client.OnDemand); err != nil {
 		return err
 	}
-	if _, err := q.client.WaitActive(ctx, q.name); err != nil {
+	if _, err := q.Client.WaitActive(ctx, q.Name); err != nil {
 		return err
 	}
-	_, err := q.client.Queues().CreateQueue(ctx, &runnelv1.CreateQueueRequest{
-		Name: q.name, Stream: q.name, Settings: &runnelv1.QueueSettings{VisibilityTimeoutSeconds: new(uint32(queueTimeout.Seconds()))},
+	_, err := q.Client.Queues().CreateQueue(ctx, &runnelv1.CreateQueueRequest{
+		Name: q.Name, Stream: q.Name, Settings: &runnelv1.QueueSettings{VisibilityTimeoutSeconds: new(uint32(queueTimeout.Seconds()))},
 	})
 	if err != nil {
 		return err
@@ -44,7 +44,7 @@ func (q *runnelQueue) create(ctx context.Context) error {
 // leaveStatus waits until the queue has another status, or is gone.
 func (q *runnelQueue) leaveStatus(ctx context.Context, status string) error {
 	for {
-		resp, err := q.client.Queues().DescribeQueue(ctx, &runnelv1.DescribeQueueRequest{Queue: q.name})
+		resp, err := q.Client.Queues().DescribeQueue(ctx, &runnelv1.DescribeQueueRequest{Queue: q.Name})
 		if stream.CodeOf(err) == stream.CodeNotFound {
 			return nil
 		}
@@ -56,12 +56,12 @@ func (q *runnelQueue) leaveStatus(ctx context.Context, status string) error {
 }
 
 func (q *runnelQueue) drop(ctx context.Context) error {
-	_, err := q.client.Queues().DeleteQueue(ctx, &runnelv1.DeleteQueueRequest{Queue: q.name})
+	_, err := q.Client.Queues().DeleteQueue(ctx, &runnelv1.DeleteQueueRequest{Queue: q.Name})
 	return errors.Join(err, q.leaveStatus(ctx, "DELETING"), q.runnelStream.drop(ctx))
 }
 
 func (q *runnelQueue) unacknowledged(ctx context.Context) (uint64, error) {
-	s, err := q.client.Queues().GetQueueStats(ctx, &runnelv1.GetQueueStatsRequest{Queue: q.name})
+	s, err := q.Client.Queues().GetQueueStats(ctx, &runnelv1.GetQueueStatsRequest{Queue: q.Name})
 	return s.GetBacklog() + s.GetInFlight() + s.GetDeadLetters(), err
 }
 
@@ -72,7 +72,7 @@ type runnelReceiver struct {
 }
 
 func (q *runnelQueue) receiver() (receiver, error) {
-	return &runnelReceiver{api: q.client.Queues(), queue: q.name}, nil
+	return &runnelReceiver{api: q.Client.Queues(), queue: q.Name}, nil
 }
 
 func (r *runnelReceiver) receive(ctx context.Context, limit int, take func([]byte)) error {

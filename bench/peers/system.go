@@ -1,12 +1,17 @@
 package main
 
-import "context"
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/runnel-io/runnel/bench/internal/harness"
+)
 
 // system is one of those that are compared. It is started once for a load and is
 // given a new topic in each round.
 type system interface {
 	// start runs its servers, with their data below dir, until they can be used.
-	start(ctx context.Context, dir string) (*servers, error)
+	start(ctx context.Context, dir string) (harness.Servers, error)
 	// open makes an empty topic, over which the load is spread as suits the system.
 	open(ctx context.Context, name string, l load) (topic, error)
 	// setup tells the version and what was set.
@@ -15,19 +20,36 @@ type system interface {
 
 // topic is a stream, a few streams or a topic with partitions.
 type topic interface {
-	// writer is for one caller.
-	writer(ctx context.Context, caller int) (writer, error)
+	harness.Target
 	// readAll reads what is there from the start to the newest.
-	readAll(ctx context.Context) (tally, error)
+	readAll(ctx context.Context) (harness.Tally, error)
 	// drop deletes it and closes its clients.
 	drop(ctx context.Context) error
 }
 
-// writer puts the records of one caller.
-type writer interface {
-	// put stores records. If the load waits for each of its puts they are stored when it
-	// returns; else they may be under way.
-	put(ctx context.Context, records []record) error
-	// flush returns when everything is stored.
-	flush(ctx context.Context) error
+// logCounter is a system that can report on its log.
+type logCounter interface {
+	logCounts(ctx context.Context) (logCounts, error)
+}
+
+// logCounts is what the kernel does not know about a system's writes.
+type logCounts struct {
+	entries, bytes int64
+	unflushed      int64 // bytes that are only in the log yet, and will be written again
+}
+
+// firstError keeps the first error of the records that nobody waited for. It is safe for concurrent use.
+type firstError struct{ atomic.Pointer[error] }
+
+func (f *firstError) note(err error) {
+	if err != nil {
+		f.CompareAndSwap(nil, new(err))
+	}
+}
+
+func (f *firstError) err() error {
+	if err := f.Load(); err != nil {
+		return *err
+	}
+	return nil
 }

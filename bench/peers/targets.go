@@ -1,6 +1,10 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/runnel-io/runnel/bench/internal/harness"
+)
 
 // goal is a figure of three Runnel nodes under a load, with its bound. A figure without a bound is
 // only reported.
@@ -33,10 +37,8 @@ var goals = []goal{
 	{load: queue100, figure: throughputTo(jetStreams), least: 1.5},
 	{load: queue100, figure: throughputTo(jetKeeping)},
 	{load: queueLatency, figure: p99Millis, most: 20},
-	{load: putRecords, figure: throughputTo(mock), least: 10},
-	{load: putRecords, figure: throughputTo(kinesalite), least: 10},
-	{load: getRecords, figure: throughputTo(mock), least: 10},
-	{load: getRecords, figure: throughputTo(kinesalite), least: 10},
+	{load: putRecords, figure: throughputTo(kinesalites), least: 10},
+	{load: getRecords, figure: throughputTo(kinesalites), least: 10},
 }
 
 // figure is a value of Runnel's samples. If peer is set, it is divided by the peer's in each round.
@@ -58,7 +60,7 @@ var amplification = figure{
 	value: func(s sample) float64 { return float64(s.Written) / float64(s.Bytes) / replicas },
 }
 
-func (g goal) result(all []sample) spread {
+func (g goal) result(all []sample) harness.Spread {
 	ours := samplesOf(all, g.load.name, runnelThree)
 	if g.figure.peer == "" {
 		return spreadIn(ours, g.figure.value)
@@ -79,12 +81,12 @@ func (g goal) verdict(result float64) (target, met string) {
 
 // targets compares the figures that were measured with the project's goals. It is printed on the
 // terminal only, because the Markdown is meant for the manual.
-func (r *results) targets() table {
-	t := table{title: "Targets for three Runnel nodes", header: []string{"Load", "Figure", "Target", "Median (range)", "Met"}}
+func (r *results) targets() harness.Table {
+	t := harness.Table{Title: "Targets for three Runnel nodes", Header: []string{"Load", "Figure", "Target", "Median (range)", "Met"}}
 	for _, g := range goals {
-		if result := g.result(r.Samples); result.median > 0 {
-			target, met := g.verdict(result.median)
-			t.rows = append(t.rows, []string{g.load.name, g.figure.name, target, result.String(), met})
+		if result := g.result(r.Samples); result.Median > 0 {
+			target, met := g.verdict(result.Median)
+			t.Add(g.load.name, g.figure.name, target, result.String(), met)
 		}
 	}
 	return t

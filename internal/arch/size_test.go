@@ -18,7 +18,6 @@ var facades = map[string]int{"broker": 2500}
 var oversized = map[string]int{
 	"api/awsapi/kinesis": 4200,
 	"api/grpcapi":        4900,
-	"bench/onenode":      3800,
 	"broker/metadata":    5800,
 	"broker/shardlog":    5400,
 	"client":             6000,  // every service adds methods
