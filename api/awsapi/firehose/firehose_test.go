@@ -3,10 +3,7 @@ package firehose
 import (
 	"bytes"
 	"encoding/json"
-	"flag"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -18,10 +15,9 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
-
-var update = flag.Bool("update", false, "write docs/firehose-api.md anew")
 
 var (
 	home = stream.Realm{Account: "000000000000", Region: "us-east-1"}
@@ -222,19 +218,11 @@ func TestPages(t *testing.T) {
 
 // TestDocument keeps docs/firehose-api.md as the descriptions are.
 func TestDocument(t *testing.T) {
-	var want bytes.Buffer
-	if err := awsapi.WriteDocument(&want, "Firehose operations", Service(&fake{t: t}, config)); err != nil {
+	var page strings.Builder
+	if err := awsapi.WriteDocument(&page, "Firehose operations", Service(&fake{t: t}, config)); err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join("..", "..", "..", "docs", "firehose-api.md")
-	if *update {
-		if err := os.WriteFile(file, want.Bytes(), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want.Bytes()) {
-		t.Errorf("%s is out of date: go test ./api/awsapi/firehose -update (%v)", file, err)
-	}
+	testenv.Golden(t, "../../../docs/firehose-api.md", page.String())
 }
 
 // TestReadingTheSource checks what right a caller needs who has a stream delivered: no other spelling of

@@ -4,11 +4,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -18,10 +15,9 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/apitest"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
-
-var update = flag.Bool("update", false, "write docs/glue-api.md anew")
 
 // shelf is a store for one test. One that is shut must not be called.
 type shelf struct {
@@ -338,17 +334,9 @@ func TestLists(t *testing.T) {
 
 // TestDocument keeps docs/glue-api.md as the descriptions are.
 func TestDocument(t *testing.T) {
-	var want bytes.Buffer
-	if err := awsapi.WriteDocument(&want, "Glue operations", serviceOn(&shelf{t: t})); err != nil {
+	var page strings.Builder
+	if err := awsapi.WriteDocument(&page, "Glue operations", serviceOn(&shelf{t: t})); err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join("..", "..", "..", "docs", "glue-api.md")
-	if *update {
-		if err := os.WriteFile(file, want.Bytes(), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want.Bytes()) {
-		t.Errorf("%s is out of date: go test ./api/awsapi/glue -update (%v)", file, err)
-	}
+	testenv.Golden(t, "../../../docs/glue-api.md", page.String())
 }

@@ -5,12 +5,10 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -22,10 +20,9 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/apitest"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
-
-var update = flag.Bool("update", false, "write docs/kinesis-api.md anew")
 
 const (
 	jsonType = "application/x-amz-json-1.1"
@@ -271,20 +268,11 @@ func TestMatchersAgree(t *testing.T) {
 
 // TestDocument checks that docs/kinesis-api.md is what the descriptions say.
 func TestDocument(t *testing.T) {
-	const path = "../../../docs/kinesis-api.md"
-	var want bytes.Buffer
-	if err := awsapi.WriteDocument(&want, "Kinesis operations", Service(&fake{t: t}, Config{})); err != nil {
+	var page strings.Builder
+	if err := awsapi.WriteDocument(&page, "Kinesis operations", Service(&fake{t: t}, Config{})); err != nil {
 		t.Fatal(err)
 	}
-	if *update {
-		if err := os.WriteFile(path, want.Bytes(), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	got, err := os.ReadFile(path)
-	if err != nil || !bytes.Equal(got, want.Bytes()) {
-		t.Errorf("%s is out of date (%v): go test ./api/awsapi/kinesis -run TestDocument -update", path, err)
-	}
+	testenv.Golden(t, "../../../docs/kinesis-api.md", page.String())
 }
 
 func FuzzRequests(f *testing.F) {

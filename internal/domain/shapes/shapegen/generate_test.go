@@ -31,13 +31,10 @@ func read(t *testing.T, file string) []byte {
 
 // The golden file is part of this package's tests, so it must also compile.
 func TestGolden(t *testing.T) {
-	const golden = "trees_gen_test.go"
 	got, err := generate(read(t, "testdata/model.json"), "main", []string{"trees", "PutTree", "ListTrees", "Ping", "Rename", "NewName=[b-z]+"})
-	if must(t, got, err); os.Getenv("UPDATE_GOLDEN") != "" {
-		must(t, 0, os.WriteFile(golden, got, 0o644))
-	}
-	if !bytes.Equal(got, read(t, golden)) || bytes.Contains(got, []byte("Not copied")) {
-		t.Errorf("%s differs; set UPDATE_GOLDEN=1 to rewrite it with\n%s", golden, got)
+	testenv.Golden(t, "trees_gen_test.go", string(must(t, got, err)))
+	if bytes.Contains(got, []byte("Not copied")) {
+		t.Error("the output has the model's documentation")
 	}
 }
 

@@ -5,22 +5,19 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/xml"
-	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
-
-var update = flag.Bool("update", false, "rewrite docs/buckets-api.md")
 
 func TestDocument(t *testing.T) {
 	const path = "../../../../docs/buckets-api.md"
@@ -46,14 +43,7 @@ to S3 Control. GetObjectAcl and the operations after it report fixed defaults, e
 	for _, e := range errorCodes {
 		doc = fmt.Appendf(doc, "| %d | `%s` | %s |\n", e.status, e.code, awsapi.ErrorOf(translate(e.err)).Message)
 	}
-	if *update {
-		if err := os.WriteFile(path, doc, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if have, err := os.ReadFile(path); !bytes.Equal(have, doc) {
-		t.Errorf("%s is out of date (%v); run this test with -update", path, err)
-	}
+	testenv.Golden(t, path, string(doc))
 }
 
 func TestSlowWorkKeepsTheConnectionAlive(t *testing.T) {

@@ -1,10 +1,10 @@
 package lambda
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 type members = []shape.Member
@@ -54,18 +54,13 @@ var (
 		unsupported(anyObject, "ImageConfig", "CapacityProviderConfig", "DurableConfig", "RuntimeConfig", "AcceleratorConfig"))
 )
 
-func text(least, most int64) *shape.Shape {
-	return &shape.Shape{Kind: shape.String, Bounds: shape.Between(least, most)}
-}
-
-func number(least, most int64) *shape.Shape {
-	return &shape.Shape{Kind: shape.Integer, Bounds: shape.Between(least, most)}
-}
-
-func enum(values ...string) *shape.Shape { return &shape.Shape{Kind: shape.String, Enum: values} }
+var (
+	text, number, enum = shapes.Text, shapes.Integer, shapes.Enum
+	readMap, writeMap  = shapes.TextMap, shapes.WriteMap
+)
 
 func structure(name string, parts ...members) *shape.Shape {
-	return &shape.Shape{Kind: shape.Structure, Name: name, Members: slices.Concat(parts...)}
+	return shapes.Structure(name, slices.Concat(parts...)...)
 }
 
 func nested(name string, parts ...members) shape.Member {
@@ -74,7 +69,7 @@ func nested(name string, parts ...members) shape.Member {
 
 func unsupported(s *shape.Shape, names ...string) (all members) {
 	for _, name := range names {
-		all = append(all, shape.Member{Name: name, Shape: s, Missing: true})
+		all = append(all, shapes.Unsupported(name, s))
 	}
 	return all
 }
@@ -91,22 +86,4 @@ func optionalInt(in shape.Struct, name string) *int {
 		return nil
 	}
 	return new(int(in.Int(name, 0)))
-}
-
-// readMap copies a map of strings. The result is never nil.
-func readMap(v shape.Value) map[string]string {
-	m := map[string]string{}
-	for entry := range slices.Chunk(v.Items, 2) {
-		m[string(entry[0].Bytes)] = string(entry[1].Bytes)
-	}
-	return m
-}
-
-func writeMap(o shape.Out, name string, m map[string]string) {
-	o.Struct(name, func(o shape.Out) {
-		for _, key := range slices.Sorted(maps.Keys(m)) {
-			o.Key(key)
-			o.Encoder.Text(m[key])
-		}
-	})
 }

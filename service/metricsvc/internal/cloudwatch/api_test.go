@@ -1,37 +1,26 @@
 package cloudwatch
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"flag"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/cloudwatch-api.md")
-
 func TestDocument(t *testing.T) {
-	const file = "../../../../docs/cloudwatch-api.md"
-	var want bytes.Buffer
-	err := awsapi.WriteDocument(&want, "CloudWatch operations", Services(nil, nil)[0])
-	if err == nil && *update {
-		err = os.WriteFile(file, want.Bytes(), 0o644)
-	}
-	if err != nil {
+	var page strings.Builder
+	if err := awsapi.WriteDocument(&page, "CloudWatch operations", Services(nil, nil)[0]); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want.Bytes()) {
-		t.Errorf("%s is out of date: go test ./service/metricsvc/internal/cloudwatch -update (%v)", file, err)
-	}
+	testenv.Golden(t, "../../../../docs/cloudwatch-api.md", page.String())
 }
 
 // inspector is a Backend that checks what the API lets through.

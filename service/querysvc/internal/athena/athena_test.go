@@ -1,34 +1,24 @@
 package athena
 
 import (
-	"flag"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
-var update = flag.Bool("update", false, "rewrite the reference")
-
 func TestDocument(t *testing.T) {
-	const file = "../../../../docs/athena-api.md"
 	rest, json := Services(nil, nil, nil, nil)
 	rest.Target = json.Target
-	var want strings.Builder
-	err := awsapi.WriteDocument(&want, "Athena operations", rest)
-	if err == nil && *update {
-		err = os.WriteFile(file, []byte(want.String()), 0o644)
-	}
-	if err != nil {
+	var page strings.Builder
+	if err := awsapi.WriteDocument(&page, "Athena operations", rest); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := os.ReadFile(file); string(got) != want.String() {
-		t.Errorf("%s is out of date: go test ./service/querysvc/internal/athena -update (%v)", file, err)
-	}
+	testenv.Golden(t, "../../../../docs/athena-api.md", page.String())
 }
 
 // SDKs do not send these requests. test/clients covers those that they do.

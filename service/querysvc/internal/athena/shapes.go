@@ -2,43 +2,24 @@ package athena
 
 import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/querysvc/internal/execution"
 )
 
-func text(least, most int64) *shape.Shape {
-	return &shape.Shape{Kind: shape.String, Bounds: shape.Between(least, most)}
-}
+var (
+	text, enum, list                = shapes.Text, shapes.Enum, shapes.List
+	required, optional, unsupported = shapes.Required, shapes.Optional, shapes.Unsupported
+)
 
-func enum(values ...string) *shape.Shape { return &shape.Shape{Kind: shape.String, Enum: values} }
-
-func list(element *shape.Shape, least, most int64) *shape.Shape {
-	return &shape.Shape{Kind: shape.List, Element: element, Bounds: shape.Between(least, most)}
-}
-
-func input(members ...shape.Member) *shape.Shape {
-	return &shape.Shape{Kind: shape.Structure, Members: members}
-}
+func input(members ...shape.Member) *shape.Shape { return shapes.Structure("", members...) }
 
 // structure returns an optional member whose shape has the member's name.
 func structure(name, doc string, members ...shape.Member) shape.Member {
-	return optional(name, &shape.Shape{Kind: shape.Structure, Name: name, Members: members}, doc)
-}
-
-func required(name string, s *shape.Shape, doc string) shape.Member {
-	return shape.Member{Name: name, Shape: s, Required: true, Doc: doc}
-}
-
-func optional(name string, s *shape.Shape, doc string) shape.Member {
-	return shape.Member{Name: name, Shape: s, Doc: doc}
-}
-
-// unsupported returns a member that is rejected by name, unless it is a boolean and false.
-func unsupported(name string, s *shape.Shape) shape.Member {
-	return shape.Member{Name: name, Shape: s, Missing: true, Doc: "not supported"}
+	return optional(name, shapes.Structure(name, members...), doc)
 }
 
 func maxResults(least, most int64) shape.Member {
-	return optional("MaxResults", &shape.Shape{Kind: shape.Integer, Bounds: shape.Between(least, most)}, "the largest size of a page")
+	return optional("MaxResults", shapes.Integer(least, most), "the largest size of a page")
 }
 
 var (

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -20,6 +19,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
@@ -150,14 +150,10 @@ func TestResponseBudget(t *testing.T) {
 	})
 }
 
-func TestReference(t *testing.T) {
-	const path = "../../../../docs/queues-api.md"
-	var want bytes.Buffer
-	err := awsapi.WriteDocument(&want, "Kinesis queue operations", api{}.service())
-	if err == nil && os.Getenv("UPDATE_GOLDEN") != "" {
-		err = os.WriteFile(path, want.Bytes(), 0o644)
+func TestDocument(t *testing.T) {
+	var page strings.Builder
+	if err := awsapi.WriteDocument(&page, "Kinesis queue operations", api{}.service()); err != nil {
+		t.Fatal(err)
 	}
-	if got, _ := os.ReadFile(path); err != nil || !bytes.Equal(got, want.Bytes()) {
-		t.Errorf("%s is out of date (%v); run this test with UPDATE_GOLDEN=1", path, err)
-	}
+	testenv.Golden(t, "../../../../docs/queues-api.md", page.String())
 }

@@ -1,17 +1,14 @@
 package analytics
 
 import (
-	"flag"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
-
-var update = flag.Bool("update", false, "rewrite the reference pages")
 
 func TestDocuments(t *testing.T) {
 	for i, s := range []awsapi.Service{V1(nil), V2(nil)} {
@@ -21,13 +18,6 @@ func TestDocuments(t *testing.T) {
 		if err := awsapi.WriteDocument(&want, fmt.Sprintf("Kinesis Data Analytics operations, version %d", i+1), s); err != nil {
 			t.Fatal(err)
 		}
-		if *update {
-			if err := os.WriteFile(file, []byte(want.String()), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if got, err := os.ReadFile(file); string(got) != want.String() {
-			t.Errorf("%s is out of date: go test ./service/sqlsvc/internal/analytics -update (%v)", file, err)
-		}
+		testenv.Golden(t, file, want.String())
 	}
 }
