@@ -85,16 +85,13 @@ func (p *pass) note(what string, err error) {
 
 func (p *pass) run(ctx context.Context, s *Store) error {
 	owner := jobs.Owner{KV: s.cfg.KV, Service: supervise.Tables}
-	p.note("list partitions", eachPage(ctx, s.cfg.KV, registry, kv.Range{}, func(rows []kv.Item) error {
-		for _, row := range rows {
-			partition := kv.Partition(row.Key)
-			// The names differ for an account and region that have since become the cluster's own.
-			if session := s.Session(s.realmOf(partition)); session.partition == partition && owner.Owns(partition) {
-				p.note(string(partition), p.partition(ctx, session))
-			}
+	realms, err := s.Realms(ctx)
+	p.note("list partitions", err)
+	for _, realm := range realms {
+		if session := s.Session(realm); owner.Owns(session.partition) {
+			p.note(string(session.partition), p.partition(ctx, session))
 		}
-		return nil
-	}))
+	}
 	s.captures.Store(&p.captures)
 	return p.err
 }
