@@ -4,13 +4,14 @@ import { useParam } from "../../app/router";
 import { ChartType, type Chart } from "../../gen/runnel/v1/query_pb";
 import { Button, Card, Empty, Field, fmt, Input, Notice, Select, Tabs, toast } from "../../ui";
 import { Editor, type EditorHandle } from "../../ui/editor";
-import { Catalog, listTables } from "./Catalog";
+import { Catalog } from "./Catalog";
 import { useDraft, type Change } from "./draft";
 import { History } from "./History";
 import { complete, dialect, identifier } from "./language";
 import { Results } from "./Results";
 import { listDatabases } from "./service";
 import { StreamChoice } from "./StreamChoice";
+import { listTables } from "./tables";
 import { useRun, type Run } from "./useRun";
 
 const tabs = [

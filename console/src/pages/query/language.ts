@@ -1,7 +1,7 @@
 import type { Completion, CompletionContext, CompletionResult } from "@codemirror/autocomplete";
 import { PostgreSQL, SQLDialect } from "@codemirror/lang-sql";
 import { syntaxTree } from "@codemirror/language";
-import type { CatalogTable } from "./Catalog";
+import type { CatalogTable } from "./tables";
 
 const keywords =
   "add all alter analyze and anti as asc asof between by case cast columns create cross database databases desc describe " +

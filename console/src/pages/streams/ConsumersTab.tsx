@@ -1,8 +1,8 @@
-import type { TabProps } from ".";
 import { aws, useQuery } from "../../api";
 import { Card, CopyButton, fmt, Loaded, StatusBadge, Table } from "../../ui";
 import { ApplicationList, GroupList } from "../consumers/lists";
 import { QueueList } from "../queues/QueueList";
+import type { TabProps } from "./data";
 
 interface Consumer {
   ConsumerName: string;

@@ -1,8 +1,8 @@
 import { useMemo, useState } from "preact/hooks";
-import type { TabProps } from ".";
 import { useParam } from "../../app/router";
 import type { Shard } from "../../gen/runnel/v1/stream_pb";
 import { Button, Card, Checkbox, Empty, Loaded } from "../../ui";
+import type { TabProps } from "./data";
 import { familyOf, layOut, type LineageNode } from "./lineage";
 import { formatShare, parentsOf, type ShardRow, span } from "./shards";
 import { useShardView } from "./useShardView";

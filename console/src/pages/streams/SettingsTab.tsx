@@ -1,10 +1,9 @@
 import { useState } from "preact/hooks";
-import type { TabProps } from ".";
 import { plainName } from "../../api";
 import { navigate } from "../../app/router";
 import { RecordDistribution } from "../../gen/runnel/v1/stream_pb";
 import { Button, Card, CodeBlock, confirm, Facts, fmt, toast } from "../../ui";
-import { isActive, isOnDemand, modeName, retention, streams } from "./data";
+import { isActive, isOnDemand, modeName, retention, streams, type TabProps } from "./data";
 import { capText, useStoredSize } from "./storage";
 import { ModeDialog, RecordSizeDialog, ReshardDialog, RetentionDialog } from "./streamDialogs";
 import { Tags } from "./Tags";

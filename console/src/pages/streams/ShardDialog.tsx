@@ -1,10 +1,9 @@
 import { useState } from "preact/hooks";
-import type { TabProps } from ".";
 import { plainName } from "../../api";
 import { path } from "../../app/router";
 import type { Shard } from "../../gen/runnel/v1/stream_pb";
 import { Button, Dialog, Facts, Field, fmt, FormDialog, Input, Select, toast } from "../../ui";
-import { isActive, isOnDemand, streams } from "./data";
+import { isActive, isOnDemand, streams, type TabProps } from "./data";
 import { StateBadge } from "./parts";
 import { firstKey, formatShare, lastKey, parentsOf, type ShardRow, span, toKey } from "./shards";
 

@@ -1,9 +1,8 @@
 import { useState } from "preact/hooks";
-import type { TabProps } from ".";
 import { plainName } from "../../api";
 import { useParam } from "../../app/router";
 import { Button, Card, downloadCsv, Loaded, SearchInput, Segmented } from "../../ui";
-import { isActive, isOnDemand } from "./data";
+import { isActive, isOnDemand, type TabProps } from "./data";
 import { TrafficGaps } from "./parts";
 import { byHeat, firstKey, isHot, lastKey, type ShardRow } from "./shards";
 import { ShardTable } from "./ShardTable";

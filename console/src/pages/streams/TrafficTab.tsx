@@ -1,10 +1,9 @@
 import { useMemo } from "preact/hooks";
-import type { TabProps } from ".";
 import { plainName } from "../../api";
 import { path } from "../../app/router";
 import type { Stream } from "../../gen/runnel/v1/stream_pb";
 import { Button, Card, fmt, Loaded, Notice, Stat, Stats } from "../../ui";
-import { isOnDemand } from "./data";
+import { isOnDemand, type TabProps } from "./data";
 import { KeySpace } from "./KeySpace";
 import { TrafficGaps } from "./parts";
 import { byHeat, isHot, type ShardRow } from "./shards";

@@ -7,6 +7,12 @@ import { fmt } from "../../ui";
 export const streams = client(StreamService);
 export const traffic = client(TrafficService);
 
+export interface TabProps {
+  stream: Stream;
+  /** Reloads the stream after a change. */
+  onChange: () => void;
+}
+
 const pageSize = 10_000;
 
 export const isOnDemand = (stream: Stream) => stream.mode === "ON_DEMAND";

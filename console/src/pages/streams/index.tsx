@@ -1,7 +1,7 @@
 import type { ComponentType } from "preact";
 import type { Route, RouteProps } from "../../app/router";
-import type { Stream } from "../../gen/runnel/v1/stream_pb";
 import { ConsumersTab } from "./ConsumersTab";
+import type { TabProps } from "./data";
 import { LineageTab } from "./LineageTab";
 import { SettingsTab } from "./SettingsTab";
 import { ShardsTab } from "./ShardsTab";
@@ -9,12 +9,6 @@ import { StreamFrame } from "./StreamFrame";
 import { StreamList } from "./StreamList";
 import { TrafficTab } from "./TrafficTab";
 import "./streams.css";
-
-export interface TabProps {
-  stream: Stream;
-  /** Reloads the stream after a change. */
-  onChange: () => void;
-}
 
 const tabs = new Map<string, ComponentType<TabProps>>([
   ["shards", ShardsTab],

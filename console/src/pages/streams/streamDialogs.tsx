@@ -1,10 +1,9 @@
 import { useState } from "preact/hooks";
-import type { TabProps } from ".";
 import { aws, fullName } from "../../api";
 import { links, navigate } from "../../app/router";
 import { StreamMode } from "../../gen/runnel/v1/stream_pb";
 import { Field, fmt, FormDialog, Input, Notice, Select, toast } from "../../ui";
-import { isOnDemand, streams } from "./data";
+import { isOnDemand, streams, type TabProps } from "./data";
 
 type Props = TabProps & { onClose: () => void };
 

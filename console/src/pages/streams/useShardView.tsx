@@ -1,7 +1,6 @@
 import { useMemo } from "preact/hooks";
-import type { TabProps } from ".";
 import { useParam } from "../../app/router";
-import { useShards, useTraffic } from "./data";
+import { useShards, useTraffic, type TabProps } from "./data";
 import { ShardDialog } from "./ShardDialog";
 import { shardRows } from "./shards";
 
