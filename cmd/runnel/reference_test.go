@@ -1,16 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
-
-	"github.com/runnel-io/runnel/internal/domain/config"
 )
 
 // commandsBelow returns cmd and its visible descendants, in the order of the help.
@@ -56,54 +56,192 @@ func TestReference(t *testing.T) {
 	}
 }
 
+// TestReferenceHasEveryFlag checks that each flag in the help of a command is in the command's section
+// of the page, or in a section that it links to, with its text, variable and default.
+func TestReferenceHasEveryFlag(t *testing.T) {
+	t.Parallel()
+	sections := map[string]string{} // by anchor
+	for _, section := range regexp.MustCompile(`(?m)^#+ `).Split(reference(), -1) {
+		title, text, _ := strings.Cut(section, "\n")
+		sections[anchor(title)] = strings.Join(strings.Fields(text), " ")
+	}
+	links := regexp.MustCompile(`\]\(#([a-z-]+-flags?)\)`)
+	helpLines := regexp.MustCompile(`(?m)^ +((?:-\w, )?--[\w-]+)(?: \S+)?  +(?:\S+\|\S+: )?(.*)$`)
+	for _, cmd := range commandsBelow(newRoot(stdio{})) {
+		text := sections[anchor(cmd.CommandPath())]
+		for _, link := range links.FindAllStringSubmatch(text, -1) {
+			text += " " + sections[link[1]]
+		}
+		help := cmd.LocalFlags().FlagUsages()
+		flags := helpLines.FindAllStringSubmatch(help, -1)
+		if len(flags) != strings.Count(help, "\n") {
+			t.Errorf("%s: cannot read the help of some flags:\n%s", cmd.CommandPath(), help)
+		}
+		for _, flag := range flags {
+			usage := regexp.QuoteMeta(strings.Join(strings.Fields(flag[2]), " "))
+			if !regexp.MustCompile(flag[1] + `( \S+)? ` + usage).MatchString(text) {
+				t.Errorf("%s: the page lacks %s", cmd.CommandPath(), flag[0])
+			}
+		}
+		if listed := strings.Count(text, "[$RUNNEL_"); listed != strings.Count(help, "[$RUNNEL_") {
+			t.Errorf("%s: the page lists %d variables, unlike the help:\n%s", cmd.CommandPath(), listed, help)
+		}
+	}
+}
+
 const referenceIntro = `# CLI reference
 
 <!-- Generated from the commands in cmd/runnel by "make generate". Do not edit. -->
 
-This page has the help of every command. [The command line](cli.md) covers configuration, input formats and exit codes.
+This page describes every command and flag, and ` + "`runnel COMMAND --help`" + ` adds examples. A flag's text names its value in
+capitals or lists its choices; any other flag is a switch, such as ` + "`--wait` or `--wait=off`" + `. Flags that several
+commands share are [listed once](#shared-flags). [The command line](cli.md) covers configuration, input formats and exit codes.
 
 `
 
 const referenceWidth = 120
 
-// reference renders the help of all commands as Markdown. The connection flags are listed once.
+// flagSet is a section of flags that the page prints once.
+type flagSet struct {
+	title string
+	of    []string // the set has the flags that these commands share, except those of earlier sets
+	flags []string
+}
+
+func sharedFlags(root *cobra.Command) []flagSet {
+	sets := []flagSet{
+		{title: "Connection flags", of: []string{"stream list", "stream delete"}},
+		{title: "Output flag", of: []string{"stream list", "version"}},
+		{title: "Rows flag", of: []string{"query", "sql"}},
+		{title: "Timeout flag", of: []string{"stream delete", "cluster drain"}},
+		{title: "Node flags", of: []string{"dev", "server"}},
+		{title: "Server flags", of: []string{"server", "doctor"}},
+		{title: "Input flags", of: []string{"put", "delivery put"}},
+		{title: "Stream flags", of: []string{"stream create", "stream update"}},
+		{title: "Cap flags", of: []string{"cap stream", "cap account"}},
+		{title: "Queue flags", of: []string{"queue create", "queue update"}},
+		{title: "Buffer flags", of: []string{"delivery create", "bench delivery"}},
+		{title: "SQL flags", of: []string{"sql", "app create"}},
+		{title: "Application flags", of: []string{"app create", "app update"}},
+		{title: "Query flags", of: []string{"query", "chart save"}},
+		{title: "Trigger flags", of: []string{"function deploy", "function trigger set"}},
+		{title: "Authority flag", of: []string{"cert ca", "cert show"}},
+		{title: "Certificate flags", of: []string{"cert client", "cert node"}},
+		{title: "Keyring flag", of: []string{"keyring create", "keyring list"}},
+		{title: "Report flags", of: []string{"bench merge", "bench produce"}},
+		{title: "Size flags", of: []string{"bench records", "bench verify"}},
+		{title: "Payload flags", of: []string{"bench records", "bench produce"}},
+		{title: "Target flags", of: []string{"bench consume", "bench verify"}},
+		{title: "Duration flag", of: []string{"bench consume", "bench queue"}},
+		{title: "Rate flags", of: []string{"bench produce", "bench verify"}},
+		{title: "Verification flags", of: []string{"bench queue", "bench verify"}},
+		{title: "Reader flags", of: []string{"bench consume", "bench mixed"}},
+		{title: "Drain flag", of: []string{"bench fanout", "bench group"}},
+	}
+	var taken []string
+	for i, set := range sets {
+		first, _, _ := root.Find(strings.Fields(set.of[0]))
+		second, _, _ := root.Find(strings.Fields(set.of[1]))
+		others := flagLines(second)
+		sets[i].flags = slices.DeleteFunc(flagLines(first), func(flag string) bool {
+			return !slices.Contains(others, flag) || slices.Contains(taken, flag)
+		})
+		taken = append(taken, sets[i].flags...)
+	}
+	return slices.DeleteFunc(sets, func(set flagSet) bool { return len(set.flags) == 0 })
+}
+
+// reference renders the help of all commands as Markdown.
 func reference() string {
 	var b strings.Builder
-	commands := commandsBelow(newRoot(stdio{}))
-	b.WriteString(referenceIntro + "| Command | Purpose |\n|---|---|\n")
-	for _, cmd := range commands[0].Commands() {
+	root := newRoot(stdio{})
+	var index []string
+	for _, cmd := range root.Commands() {
 		if !cmd.Hidden {
-			fmt.Fprintf(&b, "| [`%s`](#runnel-%[1]s) | %s |\n", cmd.Name(), cmd.Short)
+			index = append(index, fmt.Sprintf("[%s](#runnel-%[1]s)", cmd.Name()))
 		}
 	}
-	connection := &cobra.Command{}
-	newRemote(stdio{}).settings.Bind(connection)
-	fmt.Fprintf(&b, "\n## Connection flags\n\nCommands that connect to a node share these flags.\n\n```text\n%s```\n",
-		connection.Flags().FlagUsagesWrapped(referenceWidth))
-	for _, cmd := range commands {
-		writeCommand(&b, cmd, connection)
+	b.WriteString(referenceIntro + wrap("Commands: "+strings.Join(index, ", ")+".", "") + "\n")
+	sets := sharedFlags(root)
+	for _, cmd := range commandsBelow(root) {
+		writeCommand(&b, cmd, sets)
+	}
+	b.WriteString("\n## Shared flags\n")
+	for _, set := range sets {
+		fmt.Fprintf(&b, "\n### %s\n\n```text\n%s\n```\n", set.title, flagList(set.flags))
 	}
 	return b.String()
 }
 
-func writeCommand(b *strings.Builder, cmd, connection *cobra.Command) {
+func writeCommand(b *strings.Builder, cmd *cobra.Command, sets []flagSet) {
 	heading := "##"
 	if cmd.HasParent() && cmd.Parent().HasParent() {
 		heading = "###"
 	}
-	fmt.Fprintf(b, "\n%s %s\n\n%s.", heading, cmd.CommandPath(), cmd.Short)
-	flags := cmd.LocalFlags()
-	if flags.Lookup("endpoint") != nil {
-		b.WriteString(" Also takes the [connection flags](#connection-flags).")
-		for _, name := range config.Names(connection) {
-			f := flags.Lookup(name)
-			f.Hidden = f.Usage == connection.Flags().Lookup(name).Usage
+	own, links := flagLines(cmd), []string{}
+	for _, set := range sets {
+		rest := slices.DeleteFunc(slices.Clone(own), func(flag string) bool { return slices.Contains(set.flags, flag) })
+		if len(own)-len(rest) == len(set.flags) {
+			own, links = rest, append(links, fmt.Sprintf("[%s](#%s)", strings.Fields(set.title)[0], anchor(set.title)))
 		}
 	}
-	parts := []string{"Usage:\n  " + cmd.UseLine(), cmd.Long, "Examples:\n" + cmd.Example}
-	if flags.HasAvailableFlags() {
-		parts = append(parts, "Flags:\n"+strings.TrimRight(flags.FlagUsagesWrapped(referenceWidth), "\n"))
+	parts := []string{cmp.Or(cmd.Long, cmd.Short+".")} // as in the help
+	if _, arguments, ok := strings.Cut(cmd.Use, " "); ok {
+		parts = slices.Insert(parts, 0, "Arguments: "+arguments)
 	}
-	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
-	fmt.Fprintf(b, "\n\n```text\n%s\n```\n", strings.Join(parts, "\n\n"))
+	if len(own) > 0 {
+		parts = append(parts, flagList(own))
+	}
+	fmt.Fprintf(b, "\n%s %s\n\n```text\n%s\n```\n", heading, cmd.CommandPath(), strings.Join(parts, "\n\n"))
+	if len(links) > 0 {
+		fmt.Fprintf(b, "\n%s\n", wrap("Flags: "+strings.Join(links, ", ")+".", ""))
+	}
 }
+
+// helpLine matches a flag in the help: its names, its value and its text.
+var helpLine = regexp.MustCompile(`(?m)^ +((?:-\w, )?--\S+)(?: (\S+))?  +(.*)$`)
+
+// flagLines returns each flag of cmd as "NAMES\tTEXT". The help prints the name of a flag's value both
+// after the flag and in its text; once is enough.
+func flagLines(cmd *cobra.Command) (lines []string) {
+	for _, m := range helpLine.FindAllStringSubmatch(cmd.LocalFlags().FlagUsages(), -1) {
+		names, value, text := m[1], m[2], m[3]
+		switch {
+		case value == "on|off[=on]":
+			text = strings.TrimPrefix(text, "on|off: ")
+		case !strings.Contains(text, value):
+			names += " " + value
+		}
+		lines = append(lines, names+"\t"+text)
+	}
+	return lines
+}
+
+// flagList lays out the result of flagLines in two columns.
+func flagList(flags []string) string {
+	width := 0
+	for _, flag := range flags {
+		width = max(width, strings.Index(flag, "\t")+2)
+	}
+	var lines []string
+	for _, flag := range flags {
+		names, text, _ := strings.Cut(flag, "\t")
+		lines = append(lines, names+wrap(text, strings.Repeat(" ", width))[len(names):])
+	}
+	return strings.Join(lines, "\n")
+}
+
+// wrap breaks text into indented lines of at most referenceWidth bytes.
+func wrap(text, indent string) string {
+	var lines []string
+	for _, word := range strings.Fields(text) {
+		if last := len(lines) - 1; last >= 0 && len(lines[last])+1+len(word) <= referenceWidth {
+			lines[last] += " " + word
+		} else {
+			lines = append(lines, indent+word)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func anchor(title string) string { return strings.ReplaceAll(strings.ToLower(title), " ", "-") }
