@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
@@ -57,7 +58,7 @@ func TestCatalogAlarms(t *testing.T) {
 		awaitAlarm(t, health.CatalogFilling, "81% of its 16 MiB; the partitions of table web.old (000000000000, eu-west-1)")
 		fillCatalog(t, n.Broker(), metadata.MaxAccountBytes-64<<10)
 		awaitAlarm(t, health.CatalogFull, "account 000000000000 is full")
-		if o := call(t, "n int", words("schema put web.more")...); o.code == exitOK || !strings.Contains(o.err, "the catalog is full") {
+		if o := call(t, "n int", words("schema put web.more")...); o.code == cli.ExitOK || !strings.Contains(o.err, "the catalog is full") {
 			t.Errorf("a new table in a full catalog: %+v", o)
 		}
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
@@ -17,7 +18,7 @@ func TestDisabledServiceAlarms(t *testing.T) {
 		n.Restart(func(cfg *node.Config) { cfg.DisabledServices = services })
 	}
 	for _, count := range []int{1, 3} {
-		t.Run(plural(count, "node"), func(t *testing.T) {
+		t.Run(cli.Plural(count, "node"), func(t *testing.T) {
 			testnet.Simulate(t, func(t *testing.T) {
 				nodes := startTestNodes(t, count, newOutside(t).connect)
 				mustRun(t, "stream create s", putOne, "function trigger set f s", "delivery create d --from s --to lake", "app create a"+selectAll)

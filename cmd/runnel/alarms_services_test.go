@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/doctor"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
@@ -205,7 +206,7 @@ func TestCaptureAlarms(t *testing.T) {
 		mustRun(t, "stream delete s"+inEurope)
 		u.dynamoDB("PutItem", `{"TableName":"orders","Item":{"user":{"S":"ann"},"id":{"N":"1"}}}`)
 		applyRemedy(t, awaitAlarm(t, health.CaptureStalled, "eu-west-1/orders cannot send its changes"))
-		u.expect("tail s --no-follow"+inEurope, exitOK, "ann")
+		u.expect("tail s --no-follow"+inEurope, cli.ExitOK, "ann")
 
 		mustRun(t, "stream delete s"+inEurope)
 		awaitAlarms(t, health.CaptureStalled)
@@ -244,13 +245,13 @@ func TestAlarmsAreForOperators(t *testing.T) {
 		n := startDev(t, dir, "--auth", "strict")
 		owner, operator := newAWSUser(t, n, ""), newAWSUser(t, n, "", "--operator")
 		stranger := newAWSUser(t, n, "", "--for-account", "222222222222")
-		owner.expect("delivery create payroll --to lake", exitOK)
-		owner.expect("delivery pause payroll", exitOK)
+		owner.expect("delivery create payroll --to lake", cli.ExitOK)
+		owner.expect("delivery pause payroll", cli.ExitOK)
 		n.stop()
 		startDev(t, dir, "--auth", "strict", "--local-operators", "off")
-		operator.expect("cluster status", exitInUse, "payroll")
+		operator.expect("cluster status", cli.ExitInUse, "payroll")
 		for _, command := range []string{"cluster status", "doctor --look cluster", "cluster resume --dry-run"} {
-			if out := stranger.expect(command, exitFailed, "operator"); strings.Contains(out, "payroll") {
+			if out := stranger.expect(command, cli.ExitFailed, "operator"); strings.Contains(out, "payroll") {
 				t.Errorf("%s shows another account's name:\n%s", command, out)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/doctor"
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
@@ -51,7 +52,7 @@ func awaitAlarms(t *testing.T, kinds ...health.Kind) (alarms []doctor.Finding) {
 func TestEveryConditionIsReportedEverywhere(t *testing.T) {
 	t.Parallel()
 	for _, count := range []int{1, 3} {
-		t.Run(plural(count, "node"), func(t *testing.T) {
+		t.Run(cli.Plural(count, "node"), func(t *testing.T) {
 			testnet.Simulate(t, func(t *testing.T) {
 				var admin string // of the last node
 				nodes := startTestNodes(t, count, func(cfg *node.Config) {
@@ -110,12 +111,12 @@ func wantInStatus(t *testing.T, c health.Condition, times int) {
 func wantInDoctor(t *testing.T, c health.Condition, times int) {
 	t.Helper()
 	o := call(t, "", "doctor", "--look", "cluster", "--json")
-	var v doctorView
+	var v doctor.View
 	if err := json.Unmarshal([]byte(o.out), &v); err != nil {
 		t.Fatal(err)
 	}
 	found := slices.DeleteFunc(v.Findings, func(f doctor.Finding) bool { return f.Kind != string(c.Kind) || f.Do != c.Remedy })
-	if len(found) != times || (o.code == exitFailed) != c.Kind.Class().Critical {
+	if len(found) != times || (o.code == cli.ExitFailed) != c.Kind.Class().Critical {
 		t.Errorf("the doctor with %s: %+v", c.Kind, o)
 	}
 }

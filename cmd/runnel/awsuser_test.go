@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
@@ -107,7 +108,7 @@ func (u awsUser) expect(command string, code int, texts ...string) string {
 // expectLines checks that a command prints exactly n lines, which are all different.
 func (u awsUser) expectLines(command string, n int, texts ...string) {
 	u.t.Helper()
-	out, distinct := u.expect(command, exitOK, texts...), map[string]bool{}
+	out, distinct := u.expect(command, cli.ExitOK, texts...), map[string]bool{}
 	for line := range strings.Lines(out) {
 		distinct[line] = true
 	}

@@ -50,8 +50,8 @@ func TestBenchKeepsItsInputs(t *testing.T) {
 			t.Fatal(err)
 		}
 		for flags, code := range map[string]int{
-			"--samples": exitUsage, "--template": exitUsage, "--threshold put.failed<=0 --sizes": exitUsage,
-			"--sizes": exitOK, // as released
+			"--samples": cli.ExitUsage, "--template": cli.ExitUsage, "--threshold put.failed<=0 --sizes": cli.ExitUsage,
+			"--sizes": cli.ExitOK, // as released
 		} {
 			o := call(t, "", append(strings.Fields("bench produce --duration 1s --rate 2 "+flags), input, "--csv", link)...)
 			if wantFailure(t, o, code, "is not written, because it is also the file of --"); contentOf(t, input) != content {
@@ -72,12 +72,12 @@ func TestBenchMerge(t *testing.T) {
 		editReport(t, sound, broken, func(r *figures.Report) { r.Checked.Broken["lost"] = 1 })
 
 		once := must(t, "", "bench", "merge", sound)
-		if o := call(t, "", "bench", "merge", sound, sound, copied); o.code != exitOK || o.out != once || strings.Count(o.err, "counts only once") != 2 {
+		if o := call(t, "", "bench", "merge", sound, sound, copied); o.code != cli.ExitOK || o.out != once || strings.Count(o.err, "counts only once") != 2 {
 			t.Errorf("one report three times: %+v", o)
 		}
 		wantFailure(t, call(t, "", "bench", "merge", broken, "--threshold", "put.failed<=0"), cli.ExitCorrupt, "verification failed")
-		wantFailure(t, call(t, "", "bench", "merge", sound, "--threshold", "put.failed<=0", "--json", sound), exitUsage, "also a report to merge")
-		wantFailure(t, call(t, "", "bench", "merge", sound, "--html", sound), exitOK, "warning: --html")
+		wantFailure(t, call(t, "", "bench", "merge", sound, "--threshold", "put.failed<=0", "--json", sound), cli.ExitUsage, "also a report to merge")
+		wantFailure(t, call(t, "", "bench", "merge", sound, "--html", sound), cli.ExitOK, "warning: --html")
 		// Without thresholds, violations leave the exit code alone, and --json may replace an input.
 		must(t, "", "bench", "merge", sound, broken, "--json", sound)
 		if !strings.Contains(contentOf(t, sound), `"processes": 2`) {

@@ -19,9 +19,9 @@ func interruptBench(t *testing.T, after time.Duration, command string) outcome {
 	t.Helper()
 	ctx, cancel := context.WithCancelCause(t.Context())
 	defer cancel(nil)
-	defer time.AfterFunc(after, func() { cancel(&interrupted{os.Interrupt}) }).Stop()
+	defer time.AfterFunc(after, func() { cancel(&cli.Interrupted{Signal: os.Interrupt}) }).Stop()
 	var out, errs bytes.Buffer
-	code := runIn(ctx, t, strings.Fields("bench "+command), stdio{strings.NewReader(""), &out, &errs})
+	code := runIn(ctx, t, strings.Fields("bench "+command), cli.Stdio{In: strings.NewReader(""), Out: &out, Err: &errs})
 	return outcome{code, out.String(), errs.String()}
 }
 
@@ -34,11 +34,11 @@ func TestInterruptedBenchProvesNoThreshold(t *testing.T) {
 			flags        string
 			code, merged int
 		}{
-			{"", exitOK, exitOK},
-			{"--threshold put.failed<=0", exitInterrupted, cli.ExitThreshold},
-			{"--threshold put.failed<=0 --duration 0s", exitOK, exitOK},
+			{"", cli.ExitOK, cli.ExitOK},
+			{"--threshold put.failed<=0", cli.ExitInterrupted, cli.ExitThreshold},
+			{"--threshold put.failed<=0 --duration 0s", cli.ExitOK, cli.ExitOK},
 			{"--threshold put.rate>1000", cli.ExitThreshold, cli.ExitThreshold},
-			{"--search --duration 1s", exitInterrupted, exitUsage},
+			{"--search --duration 1s", cli.ExitInterrupted, cli.ExitUsage},
 		} {
 			if o := interruptBench(t, 1500*time.Millisecond, "produce --rate 10 --json "+report+" "+c.flags); o.code != c.code || !strings.Contains(o.out, "interrupted") {
 				t.Errorf("%q: %+v", c.flags, o)
@@ -60,7 +60,7 @@ func TestBenchInterruptedDuringCreationLeavesNothing(t *testing.T) {
 		} {
 			o := interruptBench(t, after, command)
 			time.Sleep(5 * time.Second)
-			if out := must(t, "", "stream", "list"); o.code != exitInterrupted || strings.Contains(out, "bench-") {
+			if out := must(t, "", "stream", "list"); o.code != cli.ExitInterrupted || strings.Contains(out, "bench-") {
 				t.Fatalf("%s: %+v has left:\n%s", command, o, out)
 			}
 		}

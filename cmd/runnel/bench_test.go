@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/bench/figures"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 )
 
 // benchUntilBusy runs a short load, saves its report in file and returns its output. On a busy machine
@@ -62,13 +63,13 @@ func TestBench(t *testing.T) {
 	if out := must(t, "", "bench", "queue", "--duration", "100ms", "--rate", "max", "--callers", "2", "--push"); !strings.Contains(out, "no record was lost, changed, in flight twice") {
 		t.Errorf("the queue's report:\n%s", out)
 	}
-	if o := call(t, "", "bench", "queue", "--protocol", "json", "--receive-batch", "11"); o.code != exitUsage {
+	if o := call(t, "", "bench", "queue", "--protocol", "json", "--receive-batch", "11"); o.code != cli.ExitUsage {
 		t.Errorf("a batch that the AWS API does not allow: %+v", o)
 	}
 	if out := must(t, "", "stream", "list"); !strings.Contains(out, "There are no streams") {
 		t.Errorf("a load has left something:\n%s", out)
 	}
-	if o := call(t, "", "bench", "produce", "--stream", "nothing", "--duration", "100ms"); o.code != exitNotFound {
+	if o := call(t, "", "bench", "produce", "--stream", "nothing", "--duration", "100ms"); o.code != cli.ExitNotFound {
 		t.Errorf("a load of a stream that is not there: %+v", o)
 	}
 }

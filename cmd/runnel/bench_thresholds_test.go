@@ -32,7 +32,7 @@ func TestBenchRejectsBadThresholds(t *testing.T) {
 		"verify --search --stream s":                            "cannot use --stream",
 		"consume --search":                                      "unknown flag",
 	} {
-		wantFailure(t, call(t, "", append(strings.Fields("bench "+flags), "--html", page)...), exitUsage, want)
+		wantFailure(t, call(t, "", append(strings.Fields("bench "+flags), "--html", page)...), cli.ExitUsage, want)
 	}
 	if _, err := os.Stat(page); err == nil {
 		t.Error("a rejected command has created its report")
@@ -59,7 +59,7 @@ func TestBenchThresholdsSetTheExitCode(t *testing.T) {
 			"mixed --duration 1s --rate 20 --threshold put.failed<=0,read.p99<1s,read.lag<20,read.rate>10",
 			"merge plain.json --threshold put.rate>10",
 		} {
-			if o := bench(command); o.code != exitOK {
+			if o := bench(command); o.code != cli.ExitOK {
 				t.Errorf("%s: %+v", command, o)
 			}
 		}
@@ -74,7 +74,7 @@ func TestBenchThresholdsSetTheExitCode(t *testing.T) {
 				t.Errorf("%s printed:\n%s", command, o.out)
 			}
 		}
-		wantFailure(t, bench("merge plain.json --threshold read.lag<1"), exitUsage, "column 1", "does not measure")
+		wantFailure(t, bench("merge plain.json --threshold read.lag<1"), cli.ExitUsage, "column 1", "does not measure")
 		wantFailure(t, bench("produce --search --duration 1s --rate 4 --shards 1 --batch 12 --size 100000"), cli.ExitThreshold, "found no rate")
 	})
 }

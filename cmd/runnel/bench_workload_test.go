@@ -13,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/figures"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 )
 
 // storedRecords returns the records in a stream's first shard, each as KEY=DATA.
@@ -118,7 +119,7 @@ func TestBenchDelivery(t *testing.T) {
 			t.Errorf("the load has left a %s:\n%s", kind, out)
 		}
 	}
-	if o := call(t, "", "bench", "delivery", "--http", dev.aws, "--bucket", "typo"); o.code != exitNotFound {
+	if o := call(t, "", "bench", "delivery", "--http", dev.aws, "--bucket", "typo"); o.code != cli.ExitNotFound {
 		t.Errorf("a bucket that does not exist: %+v", o)
 	}
 }
@@ -180,7 +181,7 @@ func TestBenchRejectsWorkloadsBeforeTheLoad(t *testing.T) {
 		for _, arg := range strings.Fields(c.args) {
 			args = append(args, files.Replace(arg))
 		}
-		if o := call(t, c.stdin, args...); o.code != exitUsage || !strings.Contains(strings.ReplaceAll(o.err, "\n  ", "\n"), c.want) {
+		if o := call(t, c.stdin, args...); o.code != cli.ExitUsage || !strings.Contains(strings.ReplaceAll(o.err, "\n  ", "\n"), c.want) {
 			t.Errorf("%s: code %d, want %q in:\n%s", c.args, o.code, c.want, o.err)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
@@ -14,7 +15,7 @@ func TestCap(t *testing.T) {
 	run := func(command string) outcome { return call(t, "", strings.Fields(command)...) }
 	shows := func(command, want string) {
 		t.Helper()
-		if o := run(command); o.code != exitOK || !regexp.MustCompile(want).MatchString(o.out) {
+		if o := run(command); o.code != cli.ExitOK || !regexp.MustCompile(want).MatchString(o.out) {
 			t.Errorf("%s: %+v, want %q", command, o, want)
 		}
 	}
@@ -35,15 +36,15 @@ func TestCap(t *testing.T) {
 	shows("cap account 000000000000 --regions us-west-2,eu-west-1", `2.0 GiB \(expire\) +eu-west-1,us-west-2`)
 	shows("stream describe orders --region eu-west-1", `stored +2.0 MiB\ncap +1.0 GiB \(throttle\)\naccount cap +2.0 GiB`)
 	shows("cap list --output json", `"whenFull": "expire"`)
-	wantFailure(t, run("stream create other"), exitFailed, "only in eu-west-1, us-west-2", "runnel cap")
+	wantFailure(t, run("stream create other"), cli.ExitFailed, "only in eu-west-1, us-west-2", "runnel cap")
 	shows("cap account 000000000000 --size none --regions all", `- +all`)
 	shows("stream create other", "created")
 
-	wantFailure(t, run("cap stream missing --size 1GiB"), exitNotFound, "not found")
+	wantFailure(t, run("cap stream missing --size 1GiB"), cli.ExitNotFound, "not found")
 	for flags, want := range map[string]string{
 		"": "specify what", "--size 5": "not a size", "--size 0": "or none", "--when-full drop": "throttle or expire",
 		"--when-full expire": "specify a size", "--size 1GiB --region eu-west-1": "use --regions",
 	} {
-		wantFailure(t, run("cap account 000000000000 "+flags), exitUsage, want)
+		wantFailure(t, run("cap account 000000000000 "+flags), cli.ExitUsage, want)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/keycmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
@@ -15,7 +17,7 @@ import (
 func TestCertCluster(t *testing.T) {
 	t.Parallel()
 	setenv(t, "RUNNEL_CERT_DIR", filepath.Join(t.TempDir(), "certs"))
-	if o := call(t, "", "cert", "cluster"); o.code != exitUsage || !strings.Contains(o.err, "specify the node names") {
+	if o := call(t, "", "cert", "cluster"); o.code != cli.ExitUsage || !strings.Contains(o.err, "specify the node names") {
 		t.Errorf("without names: %+v", o)
 	}
 	const node = "server-10.0.0.1.crt  expires in 364 days"
@@ -60,12 +62,12 @@ func TestThreeNodesWithTLS(t *testing.T) {
 	}
 	must(t, "", "cert", "client", "ann")
 	setenv(t, "RUNNEL_ENDPOINT", nodes[0].addr)
-	if o := call(t, "", "stream", "list"); o.code == exitOK {
+	if o := call(t, "", "stream", "list"); o.code == cli.ExitOK {
 		t.Error("a client without TLS is served")
 	}
 	setenv(t, "RUNNEL_TLS_CA", file("ca.crt"))
 	must(t, "", "cluster", "status", "--tls-cert", file("client-ann.crt"), "--tls-key", file("client-ann.key"))
-	if o := call(t, "", "stream", "create", "orders"); o.code != exitFailed || !strings.Contains(o.err, "not signed") {
+	if o := call(t, "", "stream", "create", "orders"); o.code != cli.ExitFailed || !strings.Contains(o.err, "not signed") {
 		t.Errorf("without a key: %+v", o)
 	}
 
@@ -75,7 +77,7 @@ func TestThreeNodesWithTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	must(t, "", "stream", "create", "orders", "--shards", "3", "--key", key)
-	var v keyView
+	var v keycmd.View
 	if err := json.Unmarshal([]byte(made), &v); err != nil {
 		t.Fatal(err)
 	}
@@ -93,19 +95,19 @@ func TestThreeNodesWithTLS(t *testing.T) {
 func TestCertFiles(t *testing.T) {
 	t.Parallel()
 	setenv(t, "RUNNEL_CERT_DIR", t.TempDir())
-	if o := call(t, "", "cert", "server", "one"); o.code != exitUsage || !strings.Contains(o.err, "runnel cert ca") {
+	if o := call(t, "", "cert", "server", "one"); o.code != cli.ExitUsage || !strings.Contains(o.err, "runnel cert ca") {
 		t.Errorf("without authorities: %+v", o)
 	}
 	must(t, "", "cert", "ca")
 	must(t, "", "cert", "server", "one", "--days", "20", "--hosts", "one.example.com")
 	for _, args := range [][]string{{"cert", "ca"}, {"cert", "server", "one"}} {
-		if o := call(t, "", args...); o.code != exitInUse {
+		if o := call(t, "", args...); o.code != cli.ExitInUse {
 			t.Errorf("%v writes over what is there: %+v", args, o)
 		}
 	}
 	renewed := t.TempDir()
 	must(t, "", "cert", "server", "one", "--out", renewed)
-	if o := call(t, "", "cert", "node", "../one"); o.code == exitOK {
+	if o := call(t, "", "cert", "node", "../one"); o.code == cli.ExitOK {
 		t.Error("a name leads out of the directory")
 	}
 	var views []local.CertView

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
@@ -99,16 +100,16 @@ func TestResumeNamesWhatNeedsANewKey(t *testing.T) {
 		}
 		owner := start(t.TempDir())
 		for _, command := range []string{"stream create s", "function trigger set f s", "delivery create d --to lake"} {
-			owner.expect(command, exitOK)
+			owner.expect(command, cli.ExitOK)
 		}
 		mustRun(t, "backup "+backup, "restore "+backup+" --data-dir "+restored)
 		owner = start(restored)
 		o := call(t, "", "cluster", "resume")
-		if o.code != exitPartial || !strings.Contains(o.out, "resumed delivery stream d") || !strings.Contains(o.out, "stays paused: its access key") {
+		if o.code != cli.ExitPartial || !strings.Contains(o.out, "resumed delivery stream d") || !strings.Contains(o.out, "stays paused: its access key") {
 			t.Errorf("got %+v", o)
 		}
 		awaitAlarms(t, health.PausedByRestore)
-		owner.expect(recommended(t, o.out), exitOK)
+		owner.expect(recommended(t, o.out), cli.ExitOK)
 		mustRun(t, putOne+" --key "+owner.keyFile)
 		world.awaitCall(t, "f")
 		awaitAlarms(t)
@@ -139,7 +140,7 @@ func TestResumeNamesWhatNeedsASecret(t *testing.T) {
 			"S3Configuration":{"BucketARN":"arn:aws:s3:::lake","RoleARN":"arn:aws:iam::000000000000:role/r"}}}`),
 			"backup "+backup, "restore "+backup+" --data-dir "+restored)
 		start(restored)
-		if o := call(t, "", "cluster", "resume", "--output", "json"); o.code != exitPartial || !strings.Contains(o.out, `"obstacle": "backups do not contain secrets`) {
+		if o := call(t, "", "cluster", "resume", "--output", "json"); o.code != cli.ExitPartial || !strings.Contains(o.out, `"obstacle": "backups do not contain secrets`) {
 			t.Errorf("got %+v", o)
 		}
 		mustRun(t, "delivery update d --destination "+save(`{"HttpEndpointDestinationUpdate":{`+endpoint+`}}`))

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/clustercmd"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
@@ -14,10 +16,10 @@ import (
 // statusOutput runs "cluster status", and checks that its exit code fits the kind of node.
 func statusOutput(t *testing.T, flags ...string) string {
 	t.Helper()
-	o, want := call(t, "", append([]string{"cluster", "status"}, flags...)...), exitOK
-	var v clusterView
+	o, want := call(t, "", append([]string{"cluster", "status"}, flags...)...), cli.ExitOK
+	var v clustercmd.View
 	if strings.HasPrefix(o.out, "standalone node") || json.Unmarshal([]byte(o.out), &v) == nil && v.Standalone {
-		want = exitInUse
+		want = cli.ExitInUse
 	}
 	if o.code != want {
 		t.Fatalf("cluster status: %+v, want exit code %d", o, want)
@@ -26,9 +28,9 @@ func statusOutput(t *testing.T, flags ...string) string {
 }
 
 // clusterNow is the cluster as `runnel cluster status` tells it.
-func clusterNow(t *testing.T) clusterView {
+func clusterNow(t *testing.T) clustercmd.View {
 	t.Helper()
-	var v clusterView
+	var v clustercmd.View
 	if err := json.Unmarshal([]byte(statusOutput(t, "--output", "json")), &v); err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +47,7 @@ func rebuildReplica(t *testing.T, leader bool) (o outcome) {
 		if before == "" {
 			return false
 		}
-		node := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return (n.ID == before) == leader })]
+		node := v.Nodes[slices.IndexFunc(v.Nodes, func(n clustercmd.NodeView) bool { return (n.ID == before) == leader })]
 		o = call(t, "", "cluster", "rebuild", "1", node.ID)
 		return clusterNow(t).Groups[1].Leader == before
 	})
@@ -75,29 +77,29 @@ func TestClusterCommands(t *testing.T) {
 		}
 
 		leader := v.Groups[1].Leader
-		other := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return n.ID != leader })].ID
+		other := v.Nodes[slices.IndexFunc(v.Nodes, func(n clustercmd.NodeView) bool { return n.ID != leader })].ID
 		refused := func(code int, want string, args ...string) {
 			t.Helper()
 			if o := call(t, "", append([]string{"cluster"}, args...)...); o.code != code || !strings.Contains(o.err, want) {
 				t.Errorf("runnel cluster %v: %+v, want code %d and %q", args, o, code, want)
 			}
 		}
-		refused(exitInUse, "every group needs 3 replicas", "drain", other)
-		refused(exitInUse, "still holds replicas", "remove", other)
-		refused(exitInUse, "join a new node to the cluster", "replace", other, "--wait=off")
-		refused(exitInUse, "join a new node to the cluster", "replace", other, "--timeout", "1s")
-		refused(exitNotFound, "node zz not found", "replace", other, "--with", "zz", "--timeout", "1s")
-		if o := rebuildReplica(t, true); o.code != exitInUse || !strings.Contains(o.err, "is the leader of group 1; transfer leadership first") {
+		refused(cli.ExitInUse, "every group needs 3 replicas", "drain", other)
+		refused(cli.ExitInUse, "still holds replicas", "remove", other)
+		refused(cli.ExitInUse, "join a new node to the cluster", "replace", other, "--wait=off")
+		refused(cli.ExitInUse, "join a new node to the cluster", "replace", other, "--timeout", "1s")
+		refused(cli.ExitNotFound, "node zz not found", "replace", other, "--with", "zz", "--timeout", "1s")
+		if o := rebuildReplica(t, true); o.code != cli.ExitInUse || !strings.Contains(o.err, "is the leader of group 1; transfer leadership first") {
 			t.Errorf("rebuild of the leader: %+v", o)
 		}
-		refused(exitNotFound, "node zz not found", "drain", "zz")
-		refused(exitNotFound, "group 9 not found", "transfer", "9", other)
-		refused(exitUnavailable, "is not responding", "add", testnet.Addr(t))
+		refused(cli.ExitNotFound, "node zz not found", "drain", "zz")
+		refused(cli.ExitNotFound, "group 9 not found", "transfer", "9", other)
+		refused(cli.ExitUnavailable, "is not responding", "add", testnet.Addr(t))
 
 		if out := must(t, "", "cluster", "transfer", "1", other[:6]); !strings.Contains(out, "leads group 1") {
 			t.Errorf("transfer says %q", out)
 		}
-		if o := rebuildReplica(t, false); o.code != exitOK || !strings.Contains(o.out, "has a complete replica of group 1") {
+		if o := rebuildReplica(t, false); o.code != cli.ExitOK || !strings.Contains(o.out, "has a complete replica of group 1") {
 			t.Errorf("rebuild of a follower: %+v", o)
 		}
 		must(t, "", "cluster", "finalize")
@@ -118,7 +120,7 @@ func TestClusterReplacesANode(t *testing.T) {
 		must(t, text, "put", "s", "--random-key")
 		v := clusterNow(t)
 		// Not the one that is asked: it is to answer to the end.
-		gone := v.Nodes[slices.IndexFunc(v.Nodes, func(n nodeView) bool { return n.GRPC != getenv(t, "RUNNEL_ENDPOINT") })]
+		gone := v.Nodes[slices.IndexFunc(v.Nodes, func(n clustercmd.NodeView) bool { return n.GRPC != getenv(t, "RUNNEL_ENDPOINT") })]
 		leaves := gone.ID
 
 		addr := testnet.Addr(t)
@@ -126,9 +128,9 @@ func TestClusterReplacesANode(t *testing.T) {
 		var o outcome
 		testenv.Eventually(t, "the new node listens", func() bool {
 			o = call(t, "", "cluster", "add", addr)
-			return o.code != exitUnavailable
+			return o.code != cli.ExitUnavailable
 		})
-		if o.code != exitOK || !strings.Contains(o.out, "has joined") {
+		if o.code != cli.ExitOK || !strings.Contains(o.out, "has joined") {
 			t.Fatalf("add: %+v", o)
 		}
 		must(t, "", "cluster", "add", addr)
@@ -149,12 +151,12 @@ func TestClusterReplacesANode(t *testing.T) {
 				t.Errorf("%s of a node that was removed, by its address: %q", again, out)
 			}
 		}
-		if o := call(t, "", "cluster", "undrain", leaves); o.code != exitInUse || !strings.Contains(o.err, "was removed") {
+		if o := call(t, "", "cluster", "undrain", leaves); o.code != cli.ExitInUse || !strings.Contains(o.err, "was removed") {
 			t.Errorf("undrain of a removed node: %+v", o)
 		}
 		must(t, "", "cluster", "balance")
 		for _, g := range clusterNow(t).Groups[1:] {
-			if len(g.Members) != 3 || slices.ContainsFunc(g.Members, func(m memberView) bool { return m.Node == leaves }) {
+			if len(g.Members) != 3 || slices.ContainsFunc(g.Members, func(m clustercmd.MemberView) bool { return m.Node == leaves }) {
 				t.Errorf("group %s has members %+v", strconv.Itoa(int(g.ID)), g.Members)
 			}
 		}
@@ -170,7 +172,7 @@ func TestClusterOfOneThatIsNone(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		startDev(t, t.TempDir())
 		for _, args := range [][]string{{"cluster", "status"}, {"cluster", "status", "--output", "json"}, {"cluster", "drain", "4f1d"}, {"cluster", "balance"}} {
-			if o := call(t, "", args...); o.code != exitInUse || !strings.Contains(o.err, `start cluster nodes with "runnel server"`) {
+			if o := call(t, "", args...); o.code != cli.ExitInUse || !strings.Contains(o.err, `start cluster nodes with "runnel server"`) {
 				t.Errorf("runnel %v: %+v", args, o)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
@@ -46,8 +47,8 @@ func TestLostRecordsOfAnotherAccount(t *testing.T) {
 		dir, audit, backup := t.TempDir(), filepath.Join(t.TempDir(), "audit"), t.TempDir()
 		n := startDev(t, dir, "--auth", "strict")
 		owner, operator := newAWSUser(t, n, "", "--for-account", "222222222222"), newAWSUser(t, n, "", "--operator")
-		operator.expect("stream create s", exitOK)
-		owner.expect("stream create "+name, exitOK)
+		operator.expect("stream create s", cli.ExitOK)
+		owner.expect("stream create "+name, cli.ExitOK)
 		owner.in("eu-west-1").send("kinesis", http.MethodPost, "/", `{"StreamName":"s","EncryptionType":"KMS","KeyId":"alias/aws/kinesis"}`,
 			"Content-Type", "application/x-amz-json-1.1", "X-Amz-Target", "Kinesis_20131202.StartStreamEncryption")
 		time.Sleep(time.Second) // the stream becomes active
@@ -59,26 +60,26 @@ func TestLostRecordsOfAnotherAccount(t *testing.T) {
 		verify := recommended(t, call(t, "", "inspect", dir).err)
 		n = startDev(t, dir, "--auth", "strict", "--local-operators", "off", "--audit-log", audit)
 
-		owner.expect("tail --no-follow "+name, exitCorrupt, verify)
-		owner.expect(verify, exitFailed, "operator")
-		operator.expect(verify, exitCorrupt, "stream "+name+", shardId-000000000000, sequence numbers", "(1 record)")
-		operator.expect(verify+" --output json", exitCorrupt, `"intact": false`, `"stream": "`+name)
+		owner.expect("tail --no-follow "+name, cli.ExitCorrupt, verify)
+		owner.expect(verify, cli.ExitFailed, "operator")
+		operator.expect(verify, cli.ExitCorrupt, "stream "+name+", shardId-000000000000, sequence numbers", "(1 record)")
+		operator.expect(verify+" --output json", cli.ExitCorrupt, `"intact": false`, `"stream": "`+name)
 		status := statusOutput(t, "--key", operator.keyFile)
 		if !strings.Contains(status, "no intact copy") {
 			t.Errorf("the status does not report the loss:\n%s", status)
 		}
 		accept := recommended(t, status)
-		owner.expect(accept+" --yes", exitFailed, "operator")
-		operator.expect(accept, exitUsage, "sequence numbers", "add --yes")
-		operator.expect("cluster accept-loss s --yes", exitOK, "no records of stream s are known to be lost")
-		operator.expect("cluster accept-loss s --region eu-west-1", exitNotFound, "000000000000/eu-west-1/s not found")
-		operator.expect("cluster accept-loss a/b", exitUsage, "invalid stream name")
-		operator.expect("backup "+backup, exitCorrupt)
+		owner.expect(accept+" --yes", cli.ExitFailed, "operator")
+		operator.expect(accept, cli.ExitUsage, "sequence numbers", "add --yes")
+		operator.expect("cluster accept-loss s --yes", cli.ExitOK, "no records of stream s are known to be lost")
+		operator.expect("cluster accept-loss s --region eu-west-1", cli.ExitNotFound, "000000000000/eu-west-1/s not found")
+		operator.expect("cluster accept-loss a/b", cli.ExitUsage, "invalid stream name")
+		operator.expect("backup "+backup, cli.ExitCorrupt)
 
-		operator.expect(accept+" --yes", exitOK, "now skip: stream "+name)
-		owner.expect("tail --no-follow "+name, exitOK, "before after")
-		operator.expect(verify, exitOK, "all data is intact")
-		operator.expect("backup "+backup, exitOK)
+		operator.expect(accept+" --yes", cli.ExitOK, "now skip: stream "+name)
+		owner.expect("tail --no-follow "+name, cli.ExitOK, "before after")
+		operator.expect(verify, cli.ExitOK, "all data is intact")
+		operator.expect("backup "+backup, cli.ExitOK)
 		n.stop()
 		restored := t.TempDir()
 		mustRun(t, "inspect "+dir, "restore "+backup+" --data-dir "+restored, "inspect "+restored)
@@ -122,8 +123,8 @@ func TestVerifyNeedsTheNodeWithTheLastCopy(t *testing.T) {
 			damageLargeRecord(t, dirs[i])
 		}
 		nodes[2].Stop()
-		wantFailure(t, call(t, "", "cluster", "verify"), exitCorrupt, "2 findings")
-		wantFailure(t, call(t, "", words("cluster accept-loss s --yes")...), exitUnavailable, "cannot check node")
+		wantFailure(t, call(t, "", "cluster", "verify"), cli.ExitCorrupt, "2 findings")
+		wantFailure(t, call(t, "", words("cluster accept-loss s --yes")...), cli.ExitUnavailable, "cannot check node")
 		remedy := ""
 		for _, f := range clusterNow(t).Findings {
 			if f.Kind == string(health.Damage) {
@@ -172,7 +173,7 @@ func TestRemediesForAMissingTieredObject(t *testing.T) {
 			if err := os.Rename(objects[0], away); err != nil {
 				t.Fatal(err)
 			}
-			wantFailure(t, call(t, "", "cluster", "verify"), exitCorrupt, "accept-loss s")
+			wantFailure(t, call(t, "", "cluster", "verify"), cli.ExitCorrupt, "accept-loss s")
 			ifFound, ifGone, _ := strings.Cut(awaitAlarm(t, health.TierObjectMissing, "stream s").Do, "If it is gone")
 			command := recommended(t, ifGone) + " --yes"
 			if putBack {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
@@ -42,7 +43,7 @@ func TestDeliveryRetry(t *testing.T) {
 	if o := call(t, "", "delivery", "retry", "clicks"); o.code == 0 {
 		t.Errorf("what fails again: %+v", o)
 	}
-	if o := call(t, "", "delivery", "retry", "clicks", "--since", "soon"); o.code != exitUsage {
+	if o := call(t, "", "delivery", "retry", "clicks", "--since", "soon"); o.code != cli.ExitUsage {
 		t.Errorf("a time that is none: %+v", o)
 	}
 	write(`{"ExtendedS3DestinationUpdate": {"ProcessingConfiguration": {"Enabled": false}}}`)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
@@ -61,7 +62,7 @@ func TestDeliveryCommands(t *testing.T) {
 	if out := must(t, "", "delivery", "describe", "clicks"); !strings.Contains(out, "after 0s or 5.0 MiB") {
 		t.Errorf("described as\n%s", out)
 	}
-	if o := call(t, "", "delivery", "update", "clicks"); o.code != exitUsage {
+	if o := call(t, "", "delivery", "update", "clicks"); o.code != cli.ExitUsage {
 		t.Errorf("an update of nothing: %+v", o)
 	}
 	must(t, "", "delivery", "update", "clicks", "--to", "lake/new/", "--buffer-size", "7")
@@ -86,7 +87,7 @@ func TestDeliveryCommands(t *testing.T) {
 	if out := must(t, "", "delivery", "resume", "clicks"); out != "resumed delivery stream clicks\n" {
 		t.Errorf("resume prints %q", out)
 	}
-	if o := call(t, "", "delivery", "resume", "clicks", "--all"); o.code != exitUsage {
+	if o := call(t, "", "delivery", "resume", "clicks", "--all"); o.code != cli.ExitUsage {
 		t.Errorf("a name and --all: %+v", o)
 	}
 	must(t, "", "delivery", "encrypt", "clicks")
@@ -106,7 +107,7 @@ func TestDeliveryCommands(t *testing.T) {
 		{[]string{"create", "d", "--to", "lake", "--from", "missing"}, "runnel stream list"},
 	} {
 		o := call(t, "x\n", append([]string{"delivery"}, c.args...)...)
-		if o.code != exitNotFound || !strings.Contains(o.err, c.hint) || o.out != "" {
+		if o.code != cli.ExitNotFound || !strings.Contains(o.err, c.hint) || o.out != "" {
 			t.Errorf("%v: %+v", c.args, o)
 		}
 	}

@@ -53,7 +53,7 @@ func getenv(t *testing.T, name string) string {
 }
 
 // runIn runs a command in the environment of t.
-func runIn(ctx context.Context, t *testing.T, args []string, std stdio) int {
+func runIn(ctx context.Context, t *testing.T, args []string, std cli.Stdio) int {
 	lookup := func(name string) (string, bool) {
 		value := getenv(t, name)
 		return value, value != ""

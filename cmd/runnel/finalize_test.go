@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 )
@@ -22,7 +23,7 @@ func TestFinalizeOnAStandaloneNode(t *testing.T) {
 	}
 	must(t, "", "stream", "create", "s", "--shards", "1")
 	must(t, "before\n", "put", "s", "--random-key")
-	if o := call(t, "", "cluster", "finalize", "--format-version", "99"); o.code == exitOK || !strings.Contains(o.err, "supports only") || hasJournal() {
+	if o := call(t, "", "cluster", "finalize", "--format-version", "99"); o.code == cli.ExitOK || !strings.Contains(o.err, "supports only") || hasJournal() {
 		t.Fatalf("an unknown version: %+v; journal: %t", o, hasJournal())
 	}
 	must(t, "", "cluster", "finalize")

@@ -14,6 +14,8 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/functioncmd"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
@@ -29,7 +31,7 @@ def handler(event, context):
 
 // greetFolder returns a function whose upload takes several messages.
 func greetFolder(t *testing.T) string {
-	dir, data := t.TempDir(), make([]byte, uploadChunkBytes+1)
+	dir, data := t.TempDir(), make([]byte, functioncmd.UploadChunkBytes+1)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
 	if err := os.CopyFS(dir, fstest.MapFS{"app.py": {Data: []byte(greetHandler)}, "data": {Data: data}}); err != nil {
 		t.Fatal(err)
@@ -44,7 +46,7 @@ func (u awsUser) followLogs(arguments string, act func(), text string) (printed 
 	r, w := io.Pipe()
 	defer r.Close()
 	go func() {
-		runIn(ctx, u.t, append(words("function logs --follow "+arguments), "--key", u.keyFile), stdio{strings.NewReader(""), w, w})
+		runIn(ctx, u.t, append(words("function logs --follow "+arguments), "--key", u.keyFile), cli.Stdio{In: strings.NewReader(""), Out: w, Err: w})
 		w.Close()
 	}()
 	for lines := bufio.NewScanner(r); lines.Scan(); {
@@ -73,15 +75,15 @@ func TestFunctionCommands(t *testing.T) {
 	}
 	const greet = "greet --region eu-west-1 "
 	owner := newAWSUser(t, n, "", "--for-account", "222222222222")
-	owner.expect("stream create orders --shards 1 --region eu-west-1", exitOK)
+	owner.expect("stream create orders --shards 1 --region eu-west-1", cli.ExitOK)
 	owner.putS3("/failed", "")
 	u := user("lambda:* kinesis:* s3:* runnel:UploadFunctionCode runnel:GetFunctionLogs")
-	u.expect("function deploy "+greet+"--memory 256", exitNotFound, "runnel function list")
+	u.expect("function deploy "+greet+"--memory 256", cli.ExitNotFound, "runnel function list")
 	u.expect("function deploy "+greet+dir+` --timeout 2m --env TOKEN=hunter2 --stream orders --from horizon --filter {"partitionKey":["k"]}`,
-		exitOK, "python3.13, handler app.handler", "trigger on orders created")
-	u.expect("function list --region eu-west-1", exitOK, "greet python3.13 app.handler 1.0 MiB")
-	u.expect("function invoke "+greet, exitOK, "hunter2", "1048577]", "greeting")
-	u.expect("function invoke "+greet+`{"fail":1}`, exitFailed, "ValueError", "out of stock")
+		cli.ExitOK, "python3.13, handler app.handler", "trigger on orders created")
+	u.expect("function list --region eu-west-1", cli.ExitOK, "greet python3.13 app.handler 1.0 MiB")
+	u.expect("function invoke "+greet, cli.ExitOK, "hunter2", "1048577]", "greeting")
+	u.expect("function invoke "+greet+`{"fail":1}`, cli.ExitFailed, "ValueError", "out of stock")
 	put := func() {
 		must(t, "first", "put", "orders", "--region", "eu-west-1", "--partition-key", "k", "--key", owner.keyFile)
 	}
@@ -91,44 +93,44 @@ func TestFunctionCommands(t *testing.T) {
 	u.expectLines("function logs "+greet+"-n 2 --since 1h --output json", 2, `"requestId":`)
 
 	u.expect("function trigger set "+greet+"orders --enabled off --batch-size 7 --batch-window 2s --parallelization 3 --max-retries 4 "+
-		"--max-record-age 1h --bisect --partial-failures --failure-bucket failed", exitOK, "updated: Disabled")
-	u.expect("function trigger set "+greet+"222222222222/eu-west-1/orders --bisect=off", exitOK)
-	u.expect("function trigger set "+greet+"orders --batch-size 0", exitUsage, "BatchSize")
-	u.expect("function deploy "+greet+"--memory 1", exitUsage, "MemorySize")
-	u.expect("function deploy "+greet+"--bisect", exitUsage, "need --stream")
-	described := u.expect("function describe "+greet+"--output json", exitOK, `"variables": [ "TOKEN" ]`, `"memoryMiB": 128`, `"batchSize": 7`,
+		"--max-record-age 1h --bisect --partial-failures --failure-bucket failed", cli.ExitOK, "updated: Disabled")
+	u.expect("function trigger set "+greet+"222222222222/eu-west-1/orders --bisect=off", cli.ExitOK)
+	u.expect("function trigger set "+greet+"orders --batch-size 0", cli.ExitUsage, "BatchSize")
+	u.expect("function deploy "+greet+"--memory 1", cli.ExitUsage, "MemorySize")
+	u.expect("function deploy "+greet+"--bisect", cli.ExitUsage, "need --stream")
+	described := u.expect("function describe "+greet+"--output json", cli.ExitOK, `"variables": [ "TOKEN" ]`, `"memoryMiB": 128`, `"batchSize": 7`,
 		`"batchWindowSeconds": 2`, `"parallelization": 3`, `"maxRetries": 4`, `"maxRecordAgeSeconds": 3600`, `"bisect": false`,
 		`"partialFailures": true`, `"failureBucket": "failed"`, "partitionKey")
 	if strings.Contains(described, "hunter2") {
 		t.Errorf("describe shows the value of a variable: %s", described)
 	}
-	u.expect("function deploy "+greet+"--env=", exitOK, "greet updated")
+	u.expect("function deploy "+greet+"--env=", cli.ExitOK, "greet updated")
 
 	builder := user("lambda:GetFunctionConfiguration lambda:UpdateFunctionCode lambda:DeleteFunction runnel:UploadFunctionCode")
-	builder.expect("function deploy "+greet+dir, exitOK, "greet updated")
-	builder.expect("function deploy "+greet+dir+" --memory 256", exitFailed, "lambda:UpdateFunctionConfiguration")
-	builder.expect("function deploy other --region eu-west-1 "+dir, exitFailed, "lambda:CreateFunction")
-	builder.expect("function invoke "+greet, exitFailed, "lambda:InvokeFunction")
-	builder.expect("function delete "+greet, exitFailed, "lambda:DeleteEventSourceMapping")
+	builder.expect("function deploy "+greet+dir, cli.ExitOK, "greet updated")
+	builder.expect("function deploy "+greet+dir+" --memory 256", cli.ExitFailed, "lambda:UpdateFunctionConfiguration")
+	builder.expect("function deploy other --region eu-west-1 "+dir, cli.ExitFailed, "lambda:CreateFunction")
+	builder.expect("function invoke "+greet, cli.ExitFailed, "lambda:InvokeFunction")
+	builder.expect("function delete "+greet, cli.ExitFailed, "lambda:DeleteEventSourceMapping")
 	narrow := user("lambda:*")
-	narrow.expect("function deploy "+greet+dir, exitFailed, "runnel:UploadFunctionCode")
-	narrow.expect("function logs "+greet, exitFailed, "runnel:GetFunctionLogs")
-	narrow.expect("function trigger set "+greet+"orders --enabled on", exitFailed, "kinesis:GetRecords")
+	narrow.expect("function deploy "+greet+dir, cli.ExitFailed, "runnel:UploadFunctionCode")
+	narrow.expect("function logs "+greet, cli.ExitFailed, "runnel:GetFunctionLogs")
+	narrow.expect("function trigger set "+greet+"orders --enabled on", cli.ExitFailed, "kinesis:GetRecords")
 	stranger := newAWSUser(t, n, `{"Effect":"Allow","Action":"*","Resource":"*"}`)
-	stranger.expect("function logs "+greet, exitNotFound)
-	stranger.expect("function logs 222222222222:function:"+greet, exitUsage, "not in the account")
+	stranger.expect("function logs "+greet, cli.ExitNotFound)
+	stranger.expect("function logs 222222222222:function:"+greet, cli.ExitUsage, "not in the account")
 	stranger.expectLines("function trigger list --region eu-west-1", 1)
 
-	u.expect("function describe "+greet, exitOK, "Timeout: 2m0s", "Variables: -", "greet orders Disabl")
-	u.expect("function trigger delete "+greet+"orders", exitOK)
-	u.expect("function trigger delete "+greet+"orders", exitNotFound, "no trigger")
-	u.expect("function trigger set "+greet+"222222222222/eu-west-1/orders --from 1h", exitOK, "created")
-	u.expect("function delete "+greet, exitOK)
+	u.expect("function describe "+greet, cli.ExitOK, "Timeout: 2m0s", "Variables: -", "greet orders Disabl")
+	u.expect("function trigger delete "+greet+"orders", cli.ExitOK)
+	u.expect("function trigger delete "+greet+"orders", cli.ExitNotFound, "no trigger")
+	u.expect("function trigger set "+greet+"222222222222/eu-west-1/orders --from 1h", cli.ExitOK, "created")
+	u.expect("function delete "+greet, cli.ExitOK)
 	u.expectLines("function trigger list --region eu-west-1", 1)
-	u.expect("function invoke "+greet, exitNotFound)
+	u.expect("function invoke "+greet, cli.ExitNotFound)
 }
 
 func TestFunctionDeployNeedsFlag(t *testing.T) {
 	t.Parallel()
-	newAWSUser(t, startDev(t, t.TempDir()), "").expect("function deploy greet "+greetFolder(t), exitUsage, "--function-uploads")
+	newAWSUser(t, startDev(t, t.TempDir()), "").expect("function deploy greet "+greetFolder(t), cli.ExitUsage, "--function-uploads")
 }

@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/streamcmd"
 )
 
 // A group with a member is listed, described, sent back to a record, and deleted.
@@ -27,21 +30,21 @@ func TestGroupCommands(t *testing.T) {
 	}
 
 	sequence := sequenceOf(t, "c")
-	if o := call(t, "", "group", "reset", "orders", "billing", "--to", sequence, "--shard", "shardId-000000000001"); o.code != exitUsage {
+	if o := call(t, "", "group", "reset", "orders", "billing", "--to", sequence, "--shard", "shardId-000000000001"); o.code != cli.ExitUsage {
 		t.Errorf("a sequence number of another shard: %+v", o)
 	}
 	must(t, "", "group", "reset", "orders", "billing", "--to", sequence)
-	var group consumersView
+	var group streamcmd.GroupView
 	out := must(t, "", "group", "describe", "orders", "billing", "--output", "json")
 	if err := json.Unmarshal([]byte(out), &group); err != nil || len(group.Shards) != 1 || group.Shards[0].LagRecords != 2 {
 		t.Errorf("after the reset c and d are to come, not %v\n%s", err, out)
 	}
 
-	if o := call(t, "", "group", "delete", "orders", "billing"); o.code != exitInUse {
+	if o := call(t, "", "group", "delete", "orders", "billing"); o.code != cli.ExitInUse {
 		t.Errorf("a group with a member is deleted: %+v", o)
 	}
 	must(t, "", "group", "delete", "orders", "billing", "--force")
-	if o := call(t, "", "group", "describe", "orders", "billing"); o.code != exitNotFound {
+	if o := call(t, "", "group", "describe", "orders", "billing"); o.code != cli.ExitNotFound {
 		t.Errorf("a group that was deleted: %+v", o)
 	}
 }
@@ -63,7 +66,7 @@ func joinBilling(t *testing.T, addr string) {
 func sequenceOf(t *testing.T, data string) string {
 	t.Helper()
 	for _, line := range strings.Split(must(t, "", "tail", "orders", "--no-follow", "--output", "json"), "\n") {
-		var r recordView
+		var r remote.RecordView
 		if json.Unmarshal([]byte(line), &r) == nil && r.Data != nil && *r.Data == data {
 			return r.Sequence
 		}

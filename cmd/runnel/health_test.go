@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/node"
 )
@@ -28,15 +29,15 @@ func TestHealth(t *testing.T) {
 	defer server.Close()
 	admin := strings.TrimPrefix(server.URL, "http://")
 
-	if o := call(t, "", "health", "--admin", admin); o.code != exitOK || o.out != "ready\n" {
+	if o := call(t, "", "health", "--admin", admin); o.code != cli.ExitOK || o.out != "ready\n" {
 		t.Errorf("of a node that is ready: %+v", o)
 	}
 	ready = false
-	if o := call(t, "", "health", "--admin", admin); o.code != exitUnavailable || !strings.Contains(o.err, "not ready: no leader") {
+	if o := call(t, "", "health", "--admin", admin); o.code != cli.ExitUnavailable || !strings.Contains(o.err, "not ready: no leader") {
 		t.Errorf("of one that is not: %+v", o)
 	}
 	server.Close()
-	if o := call(t, "", "health", "--admin", admin); o.code != exitUnavailable || !strings.Contains(o.err, "cannot reach the node") {
+	if o := call(t, "", "health", "--admin", admin); o.code != cli.ExitUnavailable || !strings.Contains(o.err, "cannot reach the node") {
 		t.Errorf("without a node: %+v", o)
 	}
 }
@@ -60,5 +61,5 @@ func TestHealthWhileTheClusterForms(t *testing.T) {
 		o = call(t, "", "health", "--admin", cfg.Admin.Addr().String())
 		return strings.Contains(o.err, want)
 	})
-	wantFailure(t, o, exitUnavailable, want)
+	wantFailure(t, o, cli.ExitUnavailable, want)
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/node"
 )
 
@@ -32,11 +33,11 @@ func TestWrongPortHints(t *testing.T) {
 		}
 		t.Cleanup(func() { _ = n.Close(context.Background()) })
 		addr := n.Addr()
-		wantFailure(t, call(t, "", "stream", "list", "--endpoint", addr.HTTP), exitFailed, "port for AWS clients", endpointPortHint)
-		wantFailure(t, call(t, "", "health", "--admin", addr.HTTP), exitUnavailable, "is the port for AWS clients", "--admin takes the node's admin address, on port 7071 by default.")
+		wantFailure(t, call(t, "", "stream", "list", "--endpoint", addr.HTTP), cli.ExitFailed, "port for AWS clients", endpointPortHint)
+		wantFailure(t, call(t, "", "health", "--admin", addr.HTTP), cli.ExitUnavailable, "is the port for AWS clients", "--admin takes the node's admin address, on port 7071 by default.")
 		if mode == auth.Form { // authentication does not affect these ports' responses
-			wantFailure(t, call(t, "", "stream", "list", "--endpoint", addr.Admin), exitUnavailable, "probably the admin port", endpointPortHint)
-			wantFailure(t, call(t, "", "health", "--admin", addr.GRPC), exitUnavailable, "gRPC or peer port", "--admin takes the node's admin address, on port 7071 by default.")
+			wantFailure(t, call(t, "", "stream", "list", "--endpoint", addr.Admin), cli.ExitUnavailable, "probably the admin port", endpointPortHint)
+			wantFailure(t, call(t, "", "health", "--admin", addr.GRPC), cli.ExitUnavailable, "gRPC or peer port", "--admin takes the node's admin address, on port 7071 by default.")
 		}
 	}
 }
@@ -55,6 +56,8 @@ func TestUsageHints(t *testing.T) {
 		"delivery create d --to /srv/out" + nowhere:                "start the node with --delivery-to DIR",
 		"delivery update d --to file:///srv/out" + nowhere:         "start the node with --delivery-to DIR",
 	} {
-		wantFailure(t, call(t, "", strings.Fields(command)...), exitUsage, want)
+		wantFailure(t, call(t, "", strings.Fields(command)...), cli.ExitUsage, want)
 	}
 }
+
+const endpointPortHint = "--endpoint takes the node's gRPC address, on port 7070 by default."

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
@@ -95,11 +96,11 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 
 	t.Run("rejections", func(t *testing.T) {
 		must(t, "", "stream", "create", "s")
-		wantFailure(t, call(t, clean+"{\"k\":\"caf\xe9\"}\n", "put", "s", "--key-field", "k"), exitPartial, "line 3", "Latin-1", "--skip-records 2")
-		wantFailure(t, call(t, "", "put", "s", saved(t, "a.json", "{\nplain\n"), "--random-key"), exitPartial, "line 2: not JSON", "--format lines")
-		wantFailure(t, call(t, "PK\x03\x04", "delivery", "put", "all"), exitUsage, "ZIP archive", "--raw")
-		wantFailure(t, call(t, gzipped(strings.Repeat(" ", 2<<20)), "schema", "put", "d.t"), exitUsage, "longer than the limit")
-		wantFailure(t, call(t, "{}\n7\n", "schema", "infer"), exitUsage, "line 2")
+		wantFailure(t, call(t, clean+"{\"k\":\"caf\xe9\"}\n", "put", "s", "--key-field", "k"), cli.ExitPartial, "line 3", "Latin-1", "--skip-records 2")
+		wantFailure(t, call(t, "", "put", "s", saved(t, "a.json", "{\nplain\n"), "--random-key"), cli.ExitPartial, "line 2: not JSON", "--format lines")
+		wantFailure(t, call(t, "PK\x03\x04", "delivery", "put", "all"), cli.ExitUsage, "ZIP archive", "--raw")
+		wantFailure(t, call(t, gzipped(strings.Repeat(" ", 2<<20)), "schema", "put", "d.t"), cli.ExitUsage, "longer than the limit")
+		wantFailure(t, call(t, "{}\n7\n", "schema", "infer"), cli.ExitUsage, "line 2")
 	})
 
 	t.Run("other files", func(t *testing.T) {
@@ -108,6 +109,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		if got := strings.Fields(must(t, "", "schema", "get", "d.t")); got[3] != "k" || got[4] != "string" {
 			t.Errorf("columns: %q", got)
 		}
+		const everything = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}`
 		key := must(t, "", "key", "create", "--output", "json", "--policy", saved(t, "policy.json", asPowerShell(everything)))
 		conf := fmt.Sprintf("key = \"%s\" # mine\noutput = table\nshards = 4\n", saved(t, "key.json", asPowerShell(key)))
 		must(t, "", "tail", "s", "--no-follow", "--config", saved(t, "runnel.conf", asPowerShell(conf)))
@@ -134,26 +136,26 @@ func TestDestinationFile(t *testing.T) {
 		}
 	}
 	wantFailure(t, create("direct", `"DeliveryStreamName": "other", "DeliveryStreamType": "DirectPut", "Tags": [{"Key": "team", "Value": "web"}],
-		"DeliveryStreamEncryptionConfigurationInput": {"KeyType": "AWS_OWNED_CMK"}, `+bucket), exitOK, "using direct from the command line")
+		"DeliveryStreamEncryptionConfigurationInput": {"KeyType": "AWS_OWNED_CMK"}, `+bucket), cli.ExitOK, "using direct from the command line")
 	describes("direct", "lake/café/", "team", "alias/aws/kinesis")
 	wantFailure(t, create("sourced", `"DeliveryStreamType": "KinesisStreamAsSource", `+bucket+`,
-		"KinesisStreamSourceConfiguration": {"KinesisStreamARN": "arn:aws:kinesis:us-east-1:000000000000:stream/orders", `+role+`}`), exitOK, "")
+		"KinesisStreamSourceConfiguration": {"KinesisStreamARN": "arn:aws:kinesis:us-east-1:000000000000:stream/orders", `+role+`}`), cli.ExitOK, "")
 	describes("sourced", "orders")
 
 	const update = `{"DeliveryStreamName": "direct", "CurrentDeliveryStreamVersionId": "1", "DestinationId": "destinationId-000000000001",
 		"ExtendedS3DestinationUpdate": {"Prefix": "new/"}}`
 	must(t, update, "delivery", "update", "direct", "--destination", "-")
-	if o := call(t, update, "delivery", "update", "direct", "--destination", "-"); o.code == exitOK {
+	if o := call(t, update, "delivery", "update", "direct", "--destination", "-"); o.code == cli.ExitOK {
 		t.Error("an update of an outdated version succeeded")
 	}
 	must(t, "", "delivery", "update", "direct", "--compression", "gzip")
 	describes("direct", "lake/new/", "GZIP")
 
-	wantFailure(t, create("bad", bucket+","), exitUsage, "line 3", "trailing comma")
-	wantFailure(t, create("bad", bucket+`, "Tag": []`), exitUsage, `no member "Tag"`)
-	wantFailure(t, create("bad", bucket+`, "Tags": {"a": "b"}`), exitUsage, "Tags: the value must not be a JSON object")
-	wantFailure(t, create("bad", bucket+`, "DeliveryStreamType": "KinesisStreamAsSource"`), exitUsage, "must be given together")
-	wantFailure(t, call(t, "", "delivery", "create", "bad", "--to", "https://lake/"), exitUsage, "is not BUCKET/PREFIX")
+	wantFailure(t, create("bad", bucket+","), cli.ExitUsage, "line 3", "trailing comma")
+	wantFailure(t, create("bad", bucket+`, "Tag": []`), cli.ExitUsage, `no member "Tag"`)
+	wantFailure(t, create("bad", bucket+`, "Tags": {"a": "b"}`), cli.ExitUsage, "Tags: the value must not be a JSON object")
+	wantFailure(t, create("bad", bucket+`, "DeliveryStreamType": "KinesisStreamAsSource"`), cli.ExitUsage, "must be given together")
+	wantFailure(t, call(t, "", "delivery", "create", "bad", "--to", "https://lake/"), cli.ExitUsage, "is not BUCKET/PREFIX")
 }
 
 func TestPEMFilesAsPeopleSaveThem(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/node/inspect"
 )
 
@@ -16,7 +17,7 @@ func TestInspectDamage(t *testing.T) {
 	dev := startDev(t, good)
 	must(t, "", "stream", "create", "orders")
 	must(t, "a\nb\n", "put", "orders", "--random-key")
-	if o := dev.stop(); o.code != exitOK {
+	if o := dev.stop(); o.code != cli.ExitOK {
 		t.Fatalf("dev: %+v", o)
 	}
 	if out := must(t, "", "inspect", good); !strings.Contains(out, "no corruption found") || !strings.Contains(out, "metadata: log 1 to") {
@@ -33,7 +34,7 @@ func TestInspectDamage(t *testing.T) {
 		}
 		flip(t, filepath.Join(dir, c.file))
 		o := call(t, "", "inspect", dir)
-		if o.code != exitCorrupt || !strings.Contains(o.out, c.out) || !strings.Contains(o.err, c.err) {
+		if o.code != cli.ExitCorrupt || !strings.Contains(o.out, c.out) || !strings.Contains(o.err, c.err) {
 			t.Errorf("%s: %+v", c.file, o)
 		}
 		if c.out == "" {
@@ -41,7 +42,7 @@ func TestInspectDamage(t *testing.T) {
 		}
 		o = call(t, "", "inspect", dir, "--output", "json")
 		var r inspect.Report
-		if err := json.Unmarshal([]byte(o.out), &r); err != nil || o.code != exitCorrupt || len(r.Findings) != 1 {
+		if err := json.Unmarshal([]byte(o.out), &r); err != nil || o.code != cli.ExitCorrupt || len(r.Findings) != 1 {
 			t.Errorf("%s as JSON: %v, code %d, %v", c.file, err, o.code, r.Findings)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
 )
 
@@ -15,18 +16,18 @@ func TestKeyring(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "keyring.json")
 	setenv(t, "RUNNEL_KEYRING", file)
 	for _, args := range [][]string{{"list"}, {"rotate", "alias/aws/kinesis"}} {
-		if o := call(t, "", append([]string{"keyring"}, args...)...); o.code != exitNotFound || !strings.Contains(o.err, "runnel keyring create") {
+		if o := call(t, "", append([]string{"keyring"}, args...)...); o.code != cli.ExitNotFound || !strings.Contains(o.err, "runnel keyring create") {
 			t.Errorf("%v without a ring: %+v", args, o)
 		}
 	}
 	must(t, "", "keyring", "create")
 	must(t, "", "keyring", "create", "--alias", "alias/orders")
-	if o := call(t, "", "keyring", "create", "--alias", "orders"); o.code != exitInUse {
+	if o := call(t, "", "keyring", "create", "--alias", "orders"); o.code != cli.ExitInUse {
 		t.Errorf("a second key of that name: %+v", o)
 	}
 	must(t, "", "keyring", "rotate", "alias/orders")
 	must(t, "", "keyring", "disable", "alias/aws/kinesis")
-	if o := call(t, "", "keyring", "rotate", "alias/other"); o.code != exitNotFound {
+	if o := call(t, "", "keyring", "rotate", "alias/other"); o.code != cli.ExitNotFound {
 		t.Errorf("an unknown key: %+v", o)
 	}
 	var keys []local.RingKeyView
@@ -51,7 +52,7 @@ func TestKeyring(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"keyring", "list"}, {"server", "--data-dir", t.TempDir()}} {
-		if o := call(t, "", args...); o.code != exitCorrupt {
+		if o := call(t, "", args...); o.code != cli.ExitCorrupt {
 			t.Errorf("%v with a damaged ring: %+v", args, o)
 		}
 	}

@@ -16,6 +16,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/streamcmd"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -59,7 +62,7 @@ func runNodeCommand(t *testing.T, dir string, args ...string) *running {
 	ended := make(chan int, 1)
 	go func() {
 		args := append(args, "--data-dir", dir, "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0")
-		code := runIn(ctx, t, args, stdio{strings.NewReader(""), w, errs})
+		code := runIn(ctx, t, args, cli.Stdio{In: strings.NewReader(""), Out: w, Err: errs})
 		w.Close()
 		ended <- code
 	}()
@@ -131,7 +134,7 @@ func (l *locked) String() string {
 func must(t *testing.T, stdin string, args ...string) string {
 	t.Helper()
 	o := call(t, stdin, args...)
-	if o.code != exitOK {
+	if o.code != cli.ExitOK {
 		t.Fatalf("runnel %s: code %d\n%s%s", strings.Join(args, " "), o.code, o.out, o.err)
 	}
 	return o.out
@@ -163,7 +166,7 @@ func TestALife(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("%d records came back of %d", len(got), len(want))
 	}
-	var view streamView
+	var view streamcmd.StreamView
 	if err := json.Unmarshal([]byte(must(t, "", "stream", "describe", "orders", "--output", "json")), &view); err != nil {
 		t.Fatal(err)
 	}
@@ -171,14 +174,14 @@ func TestALife(t *testing.T) {
 		t.Errorf("described as %+v", view)
 	}
 
-	if o := call(t, "", "inspect", dev.dir); o.code != exitLocked {
+	if o := call(t, "", "inspect", dev.dir); o.code != cli.ExitLocked {
 		t.Errorf("inspect of a running node: %+v", o)
 	}
 	second := call(t, "", "dev", "--data-dir", dev.dir, "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0")
-	if second.code != exitLocked || !strings.Contains(second.err, "is in use by another process") {
+	if second.code != cli.ExitLocked || !strings.Contains(second.err, "is in use by another process") {
 		t.Errorf("a second node: %+v", second)
 	}
-	if o := dev.stop(); o.code != exitOK || strings.Count(o.out, "ready") != 1 || !strings.Contains(o.out, "stopped") {
+	if o := dev.stop(); o.code != cli.ExitOK || strings.Count(o.out, "ready") != 1 || !strings.Contains(o.out, "stopped") {
 		t.Errorf("stop: %+v", o)
 	}
 
@@ -191,7 +194,7 @@ func TestALife(t *testing.T) {
 		t.Errorf("%d records after a restart", got)
 	}
 	must(t, "", "stream", "delete", "orders")
-	if o := call(t, "", "stream", "describe", "orders"); o.code != exitNotFound {
+	if o := call(t, "", "stream", "describe", "orders"); o.code != cli.ExitNotFound {
 		t.Errorf("describe of a deleted stream: %+v", o)
 	}
 }
@@ -207,10 +210,10 @@ func TestPutAndTail(t *testing.T) {
 	if got := must(t, "", "tail", "s", "--from", "horizon", "--no-follow"); got != text {
 		t.Errorf("%d of %d bytes came back, or in another order", len(got), len(text))
 	}
-	var records []recordView
+	var records []remote.RecordView
 	dec := json.NewDecoder(strings.NewReader(must(t, "", "tail", "s", "--no-follow", "--output", "json", "--limit", "2")))
 	for {
-		var v recordView
+		var v remote.RecordView
 		if err := dec.Decode(&v); err != nil {
 			break
 		}
@@ -224,7 +227,7 @@ func TestPutAndTail(t *testing.T) {
 	if got := must(t, "", "tail", "s", "--no-follow", "--from", records[1].Sequence, "--limit", "1"); got != all[1]+"\n" {
 		t.Errorf("from a sequence number: %q", got)
 	}
-	if o := call(t, "", "tail", "s", "--from", records[1].Sequence, "--shard", "shardId-000000000009"); o.code != exitUsage {
+	if o := call(t, "", "tail", "s", "--from", records[1].Sequence, "--shard", "shardId-000000000009"); o.code != cli.ExitUsage {
 		t.Errorf("a number of another shard: %+v", o)
 	}
 	if got := must(t, "", "tail", "s", "--no-follow", "--from", "1h", "--limit", "1"); got != all[0]+"\n" {
@@ -233,18 +236,18 @@ func TestPutAndTail(t *testing.T) {
 
 	// Keys from fields, and lines that cannot be sent.
 	o := call(t, "{\"id\": 7}\n{\"no\": 1}\n", "put", "s", "--key-field", "$.id")
-	if o.code != exitPartial || !strings.Contains(o.err, `line 2: $.id: the record has no member "id"`) ||
+	if o.code != cli.ExitPartial || !strings.Contains(o.err, `line 2: $.id: the record has no member "id"`) ||
 		!strings.Contains(o.err, "Every line up to 1 is stored") {
 		t.Errorf("a line without a key: %+v", o)
 	}
 	long := strings.Repeat("x", stream.DefaultMaxRecordBytes)
 	o = call(t, "a\n"+long+"\nb\n", "put", "s", "--partition-key", "k", "--skip-bad", "--output", "json")
-	var sum putView
-	if err := json.Unmarshal([]byte(o.out), &sum); err != nil || o.code != exitOK || sum.Records != 2 || sum.Skipped != 1 ||
+	var sum streamcmd.PutView
+	if err := json.Unmarshal([]byte(o.out), &sum); err != nil || o.code != cli.ExitOK || sum.Records != 2 || sum.Skipped != 1 ||
 		!strings.Contains(o.err, "skipped: line 2") {
 		t.Errorf("a long line, skipped: %v, code %d, %q", err, o.code, o.err)
 	}
-	if o := call(t, "x\n", "put", "nothing", "--random-key"); o.code != exitNotFound {
+	if o := call(t, "x\n", "put", "nothing", "--random-key"); o.code != cli.ExitNotFound {
 		t.Errorf("put into nothing: %+v", o)
 	}
 }
@@ -256,7 +259,7 @@ func TestStreamCommandsTwice(t *testing.T) {
 		t.Errorf("empty list: %q", out)
 	}
 	must(t, "", "stream", "create", "s", "--shards", "2", "--retention", "48h")
-	if o := call(t, "", "stream", "create", "s"); o.code != exitInUse || !strings.Contains(o.err, "--if-not-exists") {
+	if o := call(t, "", "stream", "create", "s"); o.code != cli.ExitInUse || !strings.Contains(o.err, "--if-not-exists") {
 		t.Errorf("create twice: %+v", o)
 	}
 	if out := must(t, "", "stream", "create", "s", "--if-not-exists"); !strings.Contains(out, "already exists: ACTIVE, 2 shards, retention 48 hours") {
@@ -265,7 +268,7 @@ func TestStreamCommandsTwice(t *testing.T) {
 	if out := must(t, "", "stream", "reshard", "s", "--shards", "2"); !strings.Contains(out, "already has 2 open shards") {
 		t.Errorf("reshard to the same: %q", out)
 	}
-	if o := call(t, "", "stream", "create", "large", "--shards", "6"); o.code != exitFailed || o.err == "" {
+	if o := call(t, "", "stream", "create", "large", "--shards", "6"); o.code != cli.ExitFailed || o.err == "" {
 		t.Errorf("over the shard limit: %+v", o)
 	}
 	if out := must(t, "", "stream", "list"); !strings.Contains(out, "s     ACTIVE") {
@@ -273,7 +276,7 @@ func TestStreamCommandsTwice(t *testing.T) {
 	}
 	must(t, "", "stream", "delete", "s")
 	must(t, "", "stream", "delete", "s", "--if-exists")
-	if o := call(t, "", "stream", "delete", "s"); o.code != exitNotFound {
+	if o := call(t, "", "stream", "delete", "s"); o.code != cli.ExitNotFound {
 		t.Errorf("delete twice: %+v", o)
 	}
 }
@@ -288,7 +291,7 @@ func TestTailFollowsChildren(t *testing.T) {
 	errs := &locked{}
 	ended := make(chan int, 1)
 	go func() {
-		code := runIn(ctx, t, []string{"tail", "s", "--from", "horizon"}, stdio{strings.NewReader(""), w, errs})
+		code := runIn(ctx, t, []string{"tail", "s", "--from", "horizon"}, cli.Stdio{In: strings.NewReader(""), Out: w, Err: errs})
 		w.Close()
 		ended <- code
 	}()
@@ -306,8 +309,8 @@ func TestTailFollowsChildren(t *testing.T) {
 	must(t, "", "stream", "reshard", "s", "--shards", "1")
 	must(t, "three\n", "put", "s", "--partition-key", "k")
 	next("three")
-	cancel(&interrupted{os.Interrupt})
-	if code := <-ended; code != exitInterrupted {
+	cancel(&cli.Interrupted{Signal: os.Interrupt})
+	if code := <-ended; code != cli.ExitInterrupted {
 		t.Errorf("tail ended with code %d: %s", code, errs)
 	}
 }
@@ -322,15 +325,15 @@ func TestPutInterrupted(t *testing.T) {
 	out, errs := &locked{}, &locked{}
 	ended := make(chan int, 1)
 	go func() {
-		ended <- runIn(ctx, t, []string{"put", "s", "--partition-key", "k"}, stdio{in, out, errs})
+		ended <- runIn(ctx, t, []string{"put", "s", "--partition-key", "k"}, cli.Stdio{In: in, Out: out, Err: errs})
 	}()
 	if _, err := io.WriteString(w, "one\ntwo\n"); err != nil {
 		t.Fatal(err)
 	}
 	testenv.Eventually(t, "both lines are stored", func() bool { return strings.Count(must(t, "", "tail", "s", "--no-follow"), "\n") >= 2 })
-	cancel(&interrupted{os.Interrupt})
+	cancel(&cli.Interrupted{Signal: os.Interrupt})
 	w.Close()
-	if code := <-ended; code != exitInterrupted || !strings.Contains(errs.String(), "Every line up to 2 is stored") {
+	if code := <-ended; code != cli.ExitInterrupted || !strings.Contains(errs.String(), "Every line up to 2 is stored") {
 		t.Errorf("put ended with code %d: %s", code, errs)
 	}
 }

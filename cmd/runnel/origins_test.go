@@ -4,11 +4,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 )
 
 func TestCORSOriginFlag(t *testing.T) {
 	t.Parallel()
-	if o := call(t, "", "dev", "--cors-origin", "app.example.com"); o.code != exitUsage || !strings.Contains(o.err, "is not an origin") {
+	if o := call(t, "", "dev", "--cors-origin", "app.example.com"); o.code != cli.ExitUsage || !strings.Contains(o.err, "is not an origin") {
 		t.Errorf("an origin without a scheme: code %d, %q", o.code, o.err)
 	}
 	n := startDev(t, t.TempDir(), "--cors-origin", "https://a.example, https://b.example")

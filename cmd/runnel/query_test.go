@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
@@ -17,7 +18,7 @@ func TestQueryCommand(t *testing.T) {
 	n := startDev(t, t.TempDir(), "--auth", "strict")
 	u := newAWSUser(t, n, "", "--for-account", "222222222222")
 	u.putS3("/lake", "")
-	u.expect("stream create orders --region eu-west-1", exitOK)
+	u.expect("stream create orders --region eu-west-1", cli.ExitOK)
 	must(t, `{"item":"a,b","price":2}`+"\n"+`{"price":3}`, "put", "orders", "--region", "eu-west-1", "--partition-key", "k", "--key", u.keyFile)
 	must(t, "CREATE DATABASE shop; -- a comment;\nCREATE TABLE shop.sales WITH (location = 's3://lake/sales/') AS FROM orders;",
 		"query", "--file", "-", "--stream", "orders", "--from", "1d", "--region", "eu-west-1", "--key", u.keyFile)
@@ -29,30 +30,30 @@ func TestQueryCommand(t *testing.T) {
 		"--output csv --stream orders --to 2001-01-01 ^SELECT item, price FROM orders^":                            "item,price\n",
 		"--output json --parameter 3 ^SELECT *, 'nan'::DOUBLE AS d, to_json([1]) AS j FROM sales WHERE price = ?^": `{"item":null,"price":3,"d":"NaN","j":[1]}` + "\n",
 	} {
-		if got := u.expect(query+command, exitOK); got != want {
+		if got := u.expect(query+command, cli.ExitOK); got != want {
 			t.Errorf("%s printed %q, want %q", command, got, want)
 		}
 	}
-	u.expect(query+"^SHOW TABLES; SELECT colour FROM sales; DROP TABLE sales^", exitUsage, "statement 2 of 3", "colour")
-	u.expect(query+"^EXPLAIN FROM sales^", exitOK, "Files after pruning: 1")
-	u.expect("query ^FROM shop.sales^", exitNotFound, "table shop.sales does not exist")
-	u.expect("query --from 1h ^FROM orders^", exitUsage, "need --stream")
-	u.expect("query --stream orders --to soon ^FROM orders^", exitUsage, "--to: invalid time")
-	u.expect("query SHOW TABLES", exitUsage, "in quotes")
+	u.expect(query+"^SHOW TABLES; SELECT colour FROM sales; DROP TABLE sales^", cli.ExitUsage, "statement 2 of 3", "colour")
+	u.expect(query+"^EXPLAIN FROM sales^", cli.ExitOK, "Files after pruning: 1")
+	u.expect("query ^FROM shop.sales^", cli.ExitNotFound, "table shop.sales does not exist")
+	u.expect("query --from 1h ^FROM orders^", cli.ExitUsage, "need --stream")
+	u.expect("query --stream orders --to soon ^FROM orders^", cli.ExitUsage, "--to: invalid time")
+	u.expect("query SHOW TABLES", cli.ExitUsage, "in quotes")
 
 	narrow := newAWSUser(t, n, `{"Effect":"Allow","Action":["athena:*","glue:Get*","s3:ListBucket"],"Resource":"*"}`, "--for-account", "222222222222")
-	narrow.expect(query+"^FROM sales^", exitFailed, "s3:GetObject")
-	narrow.expect(query+"--stream orders ^FROM orders^", exitFailed, "kinesis:GetShardIterator")
-	narrow.expect(query+"^DROP TABLE sales^", exitFailed, "glue:DeleteTable")
+	narrow.expect(query+"^FROM sales^", cli.ExitFailed, "s3:GetObject")
+	narrow.expect(query+"--stream orders ^FROM orders^", cli.ExitFailed, "kinesis:GetShardIterator")
+	narrow.expect(query+"^DROP TABLE sales^", cli.ExitFailed, "glue:DeleteTable")
 	other := newAWSUser(t, n, "")
-	other.expect(query+"--stream 222222222222/eu-west-1/orders ^FROM orders^", exitUsage)
-	other.expect("query ^COPY (SELECT 1) TO 's3://lake/theirs/'^", exitFailed, "another account")
+	other.expect(query+"--stream 222222222222/eu-west-1/orders ^FROM orders^", cli.ExitUsage)
+	other.expect("query ^COPY (SELECT 1) TO 's3://lake/theirs/'^", cli.ExitFailed, "another account")
 
-	u.expect("chart save ^All sales^ ^FROM orders;^ --type bar --y a,b --stream orders --from 15m", exitOK)
-	u.expect("chart list", exitOK, "All sales bar FROM orders")
-	u.expect("chart list --output json", exitOK, `"streamSeconds": 900`, `"y": [ "a", "b" ]`)
-	u.expect("chart save Pie ^FROM sales^ --type pie", exitUsage, "invalid type")
-	other.expect("chart delete ^All sales^", exitNotFound, "runnel chart list")
-	u.expect("chart delete ^All sales^", exitOK)
-	u.expect("chart list --output json", exitOK, "[]")
+	u.expect("chart save ^All sales^ ^FROM orders;^ --type bar --y a,b --stream orders --from 15m", cli.ExitOK)
+	u.expect("chart list", cli.ExitOK, "All sales bar FROM orders")
+	u.expect("chart list --output json", cli.ExitOK, `"streamSeconds": 900`, `"y": [ "a", "b" ]`)
+	u.expect("chart save Pie ^FROM sales^ --type pie", cli.ExitUsage, "invalid type")
+	other.expect("chart delete ^All sales^", cli.ExitNotFound, "runnel chart list")
+	u.expect("chart delete ^All sales^", cli.ExitOK)
+	u.expect("chart list --output json", cli.ExitOK, "[]")
 }

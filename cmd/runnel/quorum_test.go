@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
@@ -22,7 +23,9 @@ func TestPutReportsLostQuorum(t *testing.T) {
 		in, w := io.Pipe()
 		out, errs := &locked{}, &locked{}
 		ended := make(chan int, 1)
-		go func() { ended <- runIn(ctx, t, []string{"put", "s", "--random-key"}, stdio{in, out, errs}) }()
+		go func() {
+			ended <- runIn(ctx, t, []string{"put", "s", "--random-key"}, cli.Stdio{In: in, Out: out, Err: errs})
+		}()
 		_, _ = io.WriteString(w, "one\n")
 		testenv.Eventually(t, "the record is stored", func() bool { return must(t, "", "tail", "s", "--no-follow") != "" })
 		nodes[1].stop()
@@ -36,16 +39,16 @@ func TestPutReportsLostQuorum(t *testing.T) {
 		deliveryErrs := &locked{}
 		deliveryEnded := make(chan int, 1)
 		go func() {
-			deliveryEnded <- runIn(ctx, t, []string{"delivery", "put", "d"}, stdio{strings.NewReader("x\n"), io.Discard, deliveryErrs})
+			deliveryEnded <- runIn(ctx, t, []string{"delivery", "put", "d"}, cli.Stdio{In: strings.NewReader("x\n"), Out: io.Discard, Err: deliveryErrs})
 		}()
 		defer func() { <-deliveryEnded }()
 		testenv.Eventually(t, "the command reports its retries", func() bool { return deliveryErrs.String() != "" })
 		if text := deliveryErrs.String(); !strings.Contains(text, "runnel delivery put: still retrying after") {
 			t.Errorf("without a quorum, delivery put printed %q", text)
 		}
-		cancel(&interrupted{os.Interrupt})
+		cancel(&cli.Interrupted{Signal: os.Interrupt})
 		w.Close()
-		if code := <-ended; code != exitInterrupted {
+		if code := <-ended; code != cli.ExitInterrupted {
 			t.Errorf("put ended with code %d: %s", code, errs)
 		}
 	})

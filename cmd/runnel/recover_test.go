@@ -10,6 +10,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/clustercmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
@@ -47,7 +50,7 @@ func sequences(t *testing.T, name string) (seqs []stream.Sequence, texts []strin
 	t.Helper()
 	dec := json.NewDecoder(strings.NewReader(must(t, "", "tail", name, "--no-follow", "--output", "json")))
 	for {
-		var v recordView
+		var v remote.RecordView
 		if err := dec.Decode(&v); err != nil {
 			return seqs, texts
 		}
@@ -93,7 +96,7 @@ func TestClusterGoesOnWithOneNode(t *testing.T) {
 		backups := t.TempDir()
 		must(t, "", "backup", backups)
 
-		if o := call(t, "", "cluster", "recover", "--data-dir", left.dir); o.code != exitLocked {
+		if o := call(t, "", "cluster", "recover", "--data-dir", left.dir); o.code != cli.ExitLocked {
 			t.Errorf("recover of a running node: %+v", o)
 		}
 		awaitCaughtUp(t, peers[2]) // the other two nodes may have acknowledged the records
@@ -107,7 +110,7 @@ func TestClusterGoesOnWithOneNode(t *testing.T) {
 		if !strings.Contains(out, "Nothing was changed") || !strings.Contains(out, peers[0]) || !strings.Contains(out, peers[1]) {
 			t.Errorf("what would be lost:\n%s", out)
 		}
-		if o := call(t, "", "cluster", "recover", "--data-dir", left.dir, "--unsafe"); o.code != exitUsage || !strings.Contains(o.err, "--yes") {
+		if o := call(t, "", "cluster", "recover", "--data-dir", left.dir, "--unsafe"); o.code != cli.ExitUsage || !strings.Contains(o.err, "--yes") {
 			t.Errorf("recover without an answer: %+v", o)
 		}
 		for range 2 { // it may be repeated
@@ -142,7 +145,7 @@ func TestClusterGoesOnWithOneNode(t *testing.T) {
 		if addr := <-old.ready; addr != "" {
 			t.Error("a lost node serves")
 		}
-		if o := old.stop(); o.code == exitOK || !strings.Contains(o.err, "cluster ID mismatch") {
+		if o := old.stop(); o.code == cli.ExitOK || !strings.Contains(o.err, "cluster ID mismatch") {
 			t.Errorf("a lost node: %+v", o)
 		}
 		for range 2 {
@@ -195,19 +198,19 @@ func TestClusterGoesOnWithWhatSurvivorsHave(t *testing.T) {
 		recoverWith := func(dir string, more ...string) outcome {
 			return call(t, "", append([]string{"cluster", "recover", "--unsafe", "--yes", "--data-dir", dir}, more...)...)
 		}
-		if o := recoverWith(nodes[0].dir); o.code != exitInUse || !strings.Contains(o.err, "--survivors") {
+		if o := recoverWith(nodes[0].dir); o.code != cli.ExitInUse || !strings.Contains(o.err, "--survivors") {
 			t.Fatalf("without the other: %+v", o)
 		}
-		if o := recoverWith(nodes[3].dir, "--survivors", nodes[0].dir); o.code != exitFailed || !strings.Contains(o.err, "newer metadata") {
+		if o := recoverWith(nodes[3].dir, "--survivors", nodes[0].dir); o.code != cli.ExitFailed || !strings.Contains(o.err, "newer metadata") {
 			t.Fatalf("the other way round: %+v", o)
 		}
 		stranger := t.TempDir()
 		startDev(t, stranger).stop()
-		if o := recoverWith(nodes[0].dir, "--survivors", stranger); o.code != exitFailed || !strings.Contains(o.err, "does not belong") {
+		if o := recoverWith(nodes[0].dir, "--survivors", stranger); o.code != cli.ExitFailed || !strings.Contains(o.err, "does not belong") {
 			t.Fatalf("with a stranger: %+v", o)
 		}
 		for _, copies := range []bool{true, false} { // it may be repeated
-			if o := recoverWith(nodes[0].dir, "--survivors", nodes[3].dir); o.code != exitOK || strings.Contains(o.err, "copying group") != copies {
+			if o := recoverWith(nodes[0].dir, "--survivors", nodes[3].dir); o.code != cli.ExitOK || strings.Contains(o.err, "copying group") != copies {
 				t.Fatalf("with the other: %+v", o)
 			}
 		}
@@ -224,13 +227,13 @@ func TestClusterGoesOnWithWhatSurvivorsHave(t *testing.T) {
 }
 
 // even tells whether every node lacks a group, has all of the others, which have shards, and leads as many as any.
-func even(v *clusterView) bool {
+func even(v *clustercmd.View) bool {
 	leads := map[string]int{}
 	for _, g := range v.Groups[1:] {
 		leads[g.Leader]++
 	}
-	return !slices.ContainsFunc(v.Nodes, func(n nodeView) bool {
-		lacks := func(r replicaView) bool {
+	return !slices.ContainsFunc(v.Nodes, func(n clustercmd.NodeView) bool {
+		lacks := func(r clustercmd.ReplicaView) bool {
 			g := v.Groups[r.Group]
 			return g.Leader == "" || r.Last < g.Last || r.Group > 0 && g.Shards == 0
 		}
@@ -243,7 +246,9 @@ func awaitCaughtUp(t *testing.T, peer string) {
 	t.Helper()
 	testenv.EventuallyNoError(t, "the node at "+peer+" has caught up", func() error {
 		v := clusterNow(t)
-		behind := func(r replicaView) bool { return v.Groups[r.Group].Leader == "" || r.Last < v.Groups[r.Group].Last }
+		behind := func(r clustercmd.ReplicaView) bool {
+			return v.Groups[r.Group].Leader == "" || r.Last < v.Groups[r.Group].Last
+		}
 		for _, n := range v.Nodes {
 			if n.Peer == peer && len(n.Replicas) == len(v.Groups) && !slices.ContainsFunc(n.Replicas, behind) {
 				return nil
@@ -282,11 +287,11 @@ func TestNothingToRecover(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
 		dir := t.TempDir()
-		if o := call(t, "", "cluster", "recover", "--data-dir", dir); o.code != exitNotFound {
+		if o := call(t, "", "cluster", "recover", "--data-dir", dir); o.code != cli.ExitNotFound {
 			t.Errorf("an empty directory: %+v", o)
 		}
 		startDev(t, dir).stop()
-		if o := call(t, "", "cluster", "recover", "--data-dir", dir); o.code != exitInUse || !strings.Contains(o.err, "not a member of a cluster") {
+		if o := call(t, "", "cluster", "recover", "--data-dir", dir); o.code != cli.ExitInUse || !strings.Contains(o.err, "not a member of a cluster") {
 			t.Errorf("a node that is alone: %+v", o)
 		}
 	})

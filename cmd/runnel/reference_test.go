@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 )
 
 // commandsBelow returns cmd and its visible descendants, in the order of the help.
@@ -26,10 +28,10 @@ func commandsBelow(cmd *cobra.Command) []*cobra.Command {
 
 func TestEveryCommandHasHelpAndAnExample(t *testing.T) {
 	t.Parallel()
-	for _, cmd := range commandsBelow(newRoot(stdio{})) {
+	for _, cmd := range commandsBelow(newRoot(cli.Stdio{})) {
 		path := cmd.CommandPath()
 		o := call(t, "", append(strings.Fields(path)[1:], "--help")...)
-		if o.code != exitOK || o.err != "" {
+		if o.code != cli.ExitOK || o.err != "" {
 			t.Errorf("%s --help: code %d, %q", path, o.code, o.err)
 		}
 		if !strings.Contains(cmd.Example, path) || !strings.Contains(o.out, cmd.Example) {
@@ -67,7 +69,7 @@ func TestReferenceHasEveryFlag(t *testing.T) {
 	}
 	links := regexp.MustCompile(`\]\(#([a-z-]+-flags?)\)`)
 	helpLines := regexp.MustCompile(`(?m)^ +((?:-\w, )?--[\w-]+)(?: \S+)?  +(?:\S+\|\S+: )?(.*)$`)
-	for _, cmd := range commandsBelow(newRoot(stdio{})) {
+	for _, cmd := range commandsBelow(newRoot(cli.Stdio{})) {
 		text := sections[anchor(cmd.CommandPath())]
 		for _, link := range links.FindAllStringSubmatch(text, -1) {
 			text += " " + sections[link[1]]
@@ -154,7 +156,7 @@ func sharedFlags(root *cobra.Command) []flagSet {
 // reference renders the help of all commands as Markdown.
 func reference() string {
 	var b strings.Builder
-	root := newRoot(stdio{})
+	root := newRoot(cli.Stdio{})
 	var index []string
 	for _, cmd := range root.Commands() {
 		if !cmd.Hidden {

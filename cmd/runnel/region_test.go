@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 )
 
 func TestRegion(t *testing.T) {
@@ -28,23 +30,23 @@ func TestRegion(t *testing.T) {
 		{"", "key list --region eu-west-1", ""},
 		{"", "bench produce --duration 10ms --shards 1 --region eu-west-1", ""},
 	} {
-		if o := run(c.stdin, c.command); o.code != exitOK || !strings.Contains(o.out, c.want) {
+		if o := run(c.stdin, c.command); o.code != cli.ExitOK || !strings.Contains(o.out, c.want) {
 			t.Errorf("%s: %+v, want %q", c.command, o, c.want)
 		}
 	}
-	wantFailure(t, run("", "tail orders"), exitNotFound, "in region us-east-1", "with --region ap-south-1.",
+	wantFailure(t, run("", "tail orders"), cli.ExitNotFound, "in region us-east-1", "with --region ap-south-1.",
 		`A stream named "orders" exists in eu-west-1. Select that region with --region eu-west-1.`)
-	wantFailure(t, run("x\n", "put home --random-key --region eu-west-1"), exitNotFound, "in region eu-west-1", `"home" exists in us-east-1. Select that region with --region us-east-1.`)
-	wantFailure(t, run("", "delivery status copy"), exitNotFound, `A delivery stream named "copy" exists in eu-west-1`)
-	wantFailure(t, run("", "delivery create other --from orders --to lake"), exitNotFound, `A stream named "orders" exists in eu-west-1`)
-	wantFailure(t, run("x\n", "put copy --random-key --region eu-west-1"), exitNotFound, `"runnel delivery put 000000000000/eu-west-1/copy"`)
-	wantFailure(t, run("x\n", "delivery put home"), exitNotFound, `"home" is a stream, not a delivery stream`, `"runnel put home"`)
-	wantFailure(t, run("x\n", "put copy --random-key"), exitNotFound, "runnel stream list")
+	wantFailure(t, run("x\n", "put home --random-key --region eu-west-1"), cli.ExitNotFound, "in region eu-west-1", `"home" exists in us-east-1. Select that region with --region us-east-1.`)
+	wantFailure(t, run("", "delivery status copy"), cli.ExitNotFound, `A delivery stream named "copy" exists in eu-west-1`)
+	wantFailure(t, run("", "delivery create other --from orders --to lake"), cli.ExitNotFound, `A stream named "orders" exists in eu-west-1`)
+	wantFailure(t, run("x\n", "put copy --random-key --region eu-west-1"), cli.ExitNotFound, `"runnel delivery put 000000000000/eu-west-1/copy"`)
+	wantFailure(t, run("x\n", "delivery put home"), cli.ExitNotFound, `"home" is a stream, not a delivery stream`, `"runnel put home"`)
+	wantFailure(t, run("x\n", "put copy --random-key"), cli.ExitNotFound, "runnel stream list")
 	if out := run("", "stream list").out; !strings.Contains(out, "home") || strings.Contains(out, "orders") {
 		t.Errorf("with an access key, stream list must show only the cluster's region:\n%s", out)
 	}
-	wantFailure(t, run("", "stream list --region firehose"), exitUsage, "invalid region")
-	if o := run("", "group describe orders nobody --region eu-west-1"); o.code != exitNotFound || strings.Contains(o.err, "ap-south-1") {
+	wantFailure(t, run("", "stream list --region firehose"), cli.ExitUsage, "invalid region")
+	if o := run("", "group describe orders nobody --region eu-west-1"); o.code != cli.ExitNotFound || strings.Contains(o.err, "ap-south-1") {
 		t.Errorf("a missing group of a stream that exists: %+v", o)
 	}
 
@@ -55,9 +57,9 @@ func TestRegion(t *testing.T) {
 	if o := call(t, "", "tail", "orders", limited); !strings.Contains(o.err, "eu-west-1") || strings.Contains(o.err, "ap-south-1") {
 		t.Errorf("a limited key: %+v", o)
 	}
-	wantFailure(t, call(t, "", "stream", "list", "--region", "ap-south-1", limited), exitFailed, "not authorized")
+	wantFailure(t, call(t, "", "stream", "list", "--region", "ap-south-1", limited), cli.ExitFailed, "not authorized")
 	stranger := "--key=" + saved(t, "key.json", must(t, "", "key", "create", "--for-account", "111111111111", "--output", "json"))
-	if o := call(t, "", "tail", "orders", "--region", "us-east-1", stranger); o.code != exitNotFound || strings.Contains(o.err, "exists in") {
+	if o := call(t, "", "tail", "orders", "--region", "us-east-1", stranger); o.code != cli.ExitNotFound || strings.Contains(o.err, "exists in") {
 		t.Errorf("a key of another account: %+v", o)
 	}
 }

@@ -14,7 +14,10 @@ import (
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/clustercmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/doctor"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/nodecmd"
 	"github.com/runnel-io/runnel/internal/domain/cert"
 	"github.com/runnel-io/runnel/internal/domain/config"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
@@ -30,7 +33,7 @@ import (
 func awaitDoctor(t *testing.T, what string, done func([]doctor.Finding) bool) {
 	t.Helper()
 	testenv.EventuallyNoError(t, "the doctor reports "+what, func() error {
-		var v doctorView
+		var v doctor.View
 		if err := json.Unmarshal([]byte(call(t, "", "doctor", "--look", "cluster", "--json").out), &v); err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +73,7 @@ func wantRecords(t *testing.T, want int) {
 func joinNode(t *testing.T, dir string) *running {
 	t.Helper()
 	nodes := clusterNow(t).Nodes
-	member := nodes[slices.IndexFunc(nodes, func(n nodeView) bool { return n.Reached && n.NotReady == "" })]
+	member := nodes[slices.IndexFunc(nodes, func(n clustercmd.NodeView) bool { return n.Reached && n.NotReady == "" })]
 	return startNodeCommand(t, dir, "server", "--peer", testnet.Addr(t), "--join", member.Peer, "--log-level", "error")
 }
 
@@ -157,7 +160,7 @@ func TestRemediesForQuarantinedReplicas(t *testing.T) {
 		nodes[1].Stop()
 		quarantine(1)
 		verify := recommended(t, awaitAdvice(t, "is quarantined", "it is rebuilt automatically"))
-		if o := call(t, "", words(verify)...); o.code == exitOK || !strings.Contains(o.out, "must have a leader") {
+		if o := call(t, "", words(verify)...); o.code == cli.ExitOK || !strings.Contains(o.out, "must have a leader") {
 			t.Errorf("%s does not say what prevents the rebuild: %+v", verify, o)
 		}
 		nodes[1].Restart()
@@ -170,8 +173,8 @@ func TestRemediesForQuarantinedReplicas(t *testing.T) {
 			t.Errorf("%s does not show the replica:\n%s", status, out)
 		}
 		awaitAdvice(t, "the metadata replica of node", "restart the node")
-		var exit *failure // a real process exits at this point, and must give the same advice
-		if !errors.As(stopped(&config.Node{}, storage.ErrCorrupt), &exit) || !strings.Contains(exit.Hint, "restart the node") {
+		var exit *cli.Failure // a real process exits at this point, and must give the same advice
+		if !errors.As(nodecmd.NodeFailure(&config.Node{}, storage.ErrCorrupt), &exit) || !strings.Contains(exit.Hint, "restart the node") {
 			t.Errorf("the node exits with %#v", exit)
 		}
 		nodes[2].Stop()

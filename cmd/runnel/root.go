@@ -3,15 +3,31 @@ package main
 import (
 	"errors"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/backupcmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/benchcmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/bucketcmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/clustercmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/deliverycmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/doctor"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/functioncmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/keycmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/nodecmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/querycmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/queuecmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/schemacmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/sqlcmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/streamcmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/tablecmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/top"
 	"github.com/runnel-io/runnel/internal/domain/config"
 )
 
-func newRoot(std stdio) *cobra.Command {
+func newRoot(std cli.Stdio) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "runnel",
 		Short: "Self-hosted, replicated Kinesis Data Streams and Firehose",
@@ -29,18 +45,22 @@ file.`,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: false},
 	}
 	root.PersistentFlags().String("config", "", "configuration `FILE` with one \"name = value\" per line [$RUNNEL_CONFIG, else "+
-		home(config.DefaultFile())+" if it exists]")
-	root.SetIn(std.in)
-	root.SetOut(std.out)
-	root.SetErr(std.err)
+		cli.Home(config.DefaultFile())+" if it exists]")
+	root.SetIn(std.In)
+	root.SetOut(std.Out)
+	root.SetErr(std.Err)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return &failure{Code: exitUsage, Err: err, Hint: `See "` + cmd.CommandPath() + ` --help".`}
+		return &cli.Failure{Code: cli.ExitUsage, Err: err, Hint: `See "` + cmd.CommandPath() + ` --help".`}
 	})
 	root.AddGroup(&cobra.Group{ID: "node", Title: "Node commands:"}, &cobra.Group{ID: "use", Title: "Client commands:"})
 	root.AddCommand(
-		newDev(std), newServer(std), local.Health(std.local()), newDoctor(std), local.Cert(std.local()), local.Keyring(std.local()), local.Inspect(std.local()), local.Restore(std.local()),
-		newStream(std), newGroup(std), newQueue(std), newDelivery(std), newSchema(std), newTableCommand(std), newBucket(std), newKey(std), newCap(std), newCluster(std), newBackup(std),
-		newSQL(std), newApp(std), newQuery(std), newChart(std), newFunction(std), newPut(std), newTail(std), newTop(std), newBench(std), newVersion(std), newMan(),
+		nodecmd.Dev(std, buildVersion()), nodecmd.Server(std, buildVersion()), doctor.Command(std),
+		local.Health(std), local.Cert(std), local.Keyring(std), local.Inspect(std), local.Restore(std),
+		streamcmd.Stream(std), streamcmd.Group(std), streamcmd.Cap(std), streamcmd.Put(std), streamcmd.Tail(std),
+		queuecmd.New(std), deliverycmd.New(std), schemacmd.New(std), tablecmd.New(std), bucketcmd.New(std),
+		sqlcmd.SQL(std), sqlcmd.App(std), querycmd.Query(std), querycmd.Chart(std), functioncmd.New(std),
+		keycmd.New(std), clustercmd.New(std), backupcmd.New(std, buildVersion()), top.Command(std), benchcmd.New(std),
+		newVersion(std), newMan(),
 	)
 	checkArgs(root)
 	addVersionFlag(root)
@@ -54,10 +74,10 @@ func checkArgs(cmd *cobra.Command) {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			if err := check(cmd, args); err != nil {
 				hint := "Usage: " + cmd.UseLine()
-				if f, ok := errors.AsType[*failure](err); ok && f.Hint != "" {
+				if f, ok := errors.AsType[*cli.Failure](err); ok && f.Hint != "" {
 					hint += "\n" + f.Hint
 				}
-				return &failure{Code: exitUsage, Err: err, Hint: hint}
+				return &cli.Failure{Code: cli.ExitUsage, Err: err, Hint: hint}
 			}
 			return nil
 		}
@@ -66,8 +86,8 @@ func checkArgs(cmd *cobra.Command) {
 			if len(args) == 0 {
 				return nil
 			}
-			return &failure{
-				Code: exitUsage, Err: unknownCommand(cmd, args[0]),
+			return &cli.Failure{
+				Code: cli.ExitUsage, Err: unknownCommand(cmd, args[0]),
 				Hint: `See "` + cmd.CommandPath() + ` --help".`,
 			}
 		}
@@ -78,21 +98,11 @@ func checkArgs(cmd *cobra.Command) {
 	}
 }
 
-// checkUTF8 rejects arguments that a gRPC string cannot hold.
-func checkUTF8(args ...string) error {
-	for _, arg := range args {
-		if !utf8.ValidString(arg) {
-			return usage("%q is not valid UTF-8", arg)
-		}
-	}
-	return nil
-}
-
 func unknownCommand(cmd *cobra.Command, name string) error {
 	text := `unknown command "` + name + "\""
 	cmd.SuggestionsMinimumDistance = 2
 	if near := cmd.SuggestionsFor(name); len(near) > 0 {
 		text += "; did you mean \"" + strings.Join(near, `" or "`) + "\"?"
 	}
-	return usage("%s", text)
+	return cli.Usage("%s", text)
 }

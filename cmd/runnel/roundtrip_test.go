@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
@@ -92,7 +93,7 @@ func (u awsUser) callJSON(service, target string, request, response any) {
 // putTable creates a stream with a record for each line.
 func (u awsUser) putTable(g generatedTable) {
 	u.t.Helper()
-	u.expect("stream create "+g.name+" --shards 1", exitOK)
+	u.expect("stream create "+g.name+" --shards 1", cli.ExitOK)
 	for lines := range slices.Chunk(g.lines(g.rows), 500) {
 		var records []map[string]any
 		for _, line := range lines {
@@ -173,11 +174,11 @@ func (r reading) check(t *testing.T, g generatedTable) (whole bool) {
 			}
 		}
 	}
-	if len(missing) == 0 && r.code == exitOK {
+	if len(missing) == 0 && r.code == cli.ExitOK {
 		return true
 	}
 	for _, row := range g.rows[:g.sampled] {
-		if id := cellText(row[0]); missing[id] != nil && r.code == exitOK {
+		if id := cellText(row[0]); missing[id] != nil && r.code == cli.ExitOK {
 			return fail("the query succeeded without row %s, which fits the sample", id)
 		}
 	}

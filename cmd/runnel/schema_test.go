@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 )
 
 func TestSchemaCommands(t *testing.T) {
@@ -41,11 +43,11 @@ func TestSchemaCommands(t *testing.T) {
 		args     []string
 		code     int
 	}{
-		{"", "runnel schema list", []string{"get", "web.users"}, exitNotFound},
-		{"", "runnel stream list", []string{"infer", "--from", "missing"}, exitNotFound},
-		{"id", `line 1: column "id": expected a type such as bigint`, []string{"put", "web.users"}, exitUsage},
-		{"[1]", "not a JSON object", []string{"infer"}, exitUsage},
-		{"", "DATABASE.TABLE", []string{"get", "users"}, exitUsage},
+		{"", "runnel schema list", []string{"get", "web.users"}, cli.ExitNotFound},
+		{"", "runnel stream list", []string{"infer", "--from", "missing"}, cli.ExitNotFound},
+		{"id", `line 1: column "id": expected a type such as bigint`, []string{"put", "web.users"}, cli.ExitUsage},
+		{"[1]", "not a JSON object", []string{"infer"}, cli.ExitUsage},
+		{"", "DATABASE.TABLE", []string{"get", "users"}, cli.ExitUsage},
 	} {
 		if o := call(t, c.in, append([]string{"schema"}, c.args...)...); o.code != c.code || !strings.Contains(o.err, c.hint) || o.out != "" {
 			t.Errorf("%v: %+v", c.args, o)

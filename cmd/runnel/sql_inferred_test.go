@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
@@ -14,7 +15,7 @@ const nestedOrders = `{"buyer":{"id":70},"id":1,"total":8,"lines":[{"sku":"a","q
 func TestSQLOnNestedRecords(t *testing.T) {
 	t.Parallel()
 	u := newAWSUser(t, startDev(t, t.TempDir(), "--quotas", "off"), "")
-	u.expect("stream create orders", exitOK)
+	u.expect("stream create orders", cli.ExitOK)
 	u.putLines("orders", nestedOrders)
 	u.putS3("/shop", "")
 	u.putS3("/shop/stock.json", `{"products":[{"sku":"a","shelf":5},{"sku":"b","shelf":6}]}`)
@@ -26,8 +27,8 @@ func TestSQLOnNestedRecords(t *testing.T) {
 	u.expectExactly(csv+"^SELECT id, SKU, qty FROM (SELECT * FROM orders)^", "id,sku,qty\n1,a,2\n1,b,3\n2,a,1\n", "each element of $.lines")
 	u.expectExactly(csv+"^SELECT id, text FROM orders^", "id,text\n1,late\n2,\n", "each element of $.notes")
 	u.expectExactly(csv+"--column ^qty DOUBLE^ ^SELECT qty FROM orders^", "qty\n2.0\n3.0\n1.0\n")
-	u.expect(csv+"^SELECT sku, text FROM orders^", exitUsage, "$.notes", "$.lines", "only one array")
-	u.expect(csv+"^SELECT colour FROM orders^", exitUsage, `can also name "buyer"`)
+	u.expect(csv+"^SELECT sku, text FROM orders^", cli.ExitUsage, "$.notes", "$.lines", "only one array")
+	u.expect(csv+"^SELECT colour FROM orders^", cli.ExitUsage, `can also name "buyer"`)
 	u.expectExactly(csv+"--reference stock=shop/stock.json ^SELECT id, shelf FROM orders JOIN stock ON stock.sku = 'b'^", "id,shelf\n1,6\n2,6\n")
 	u.expectExactly(csv+"^SELECT AVG(total) a FROM orders"+all, "A\n5\n", "drop the fraction", `"total"`)
 
@@ -35,9 +36,9 @@ func TestSQLOnNestedRecords(t *testing.T) {
 		"whole": {"SELECT id, total FROM orders", "id,total\n1,8\n2,3\n"},
 		"split": {"SELECT id, qty FROM orders", "id,qty\n1,2\n1,3\n2,1\n"},
 	} {
-		u.expect("stream create "+name+" --shards 1", exitOK)
-		u.expect("app create "+name+" --source orders --to "+name+" --sql ^"+c.query+"^", exitOK)
-		u.expect("app start "+name+" --from horizon", exitOK)
+		u.expect("stream create "+name+" --shards 1", cli.ExitOK)
+		u.expect("app create "+name+" --source orders --to "+name+" --sql ^"+c.query+"^", cli.ExitOK)
+		u.expect("app start "+name+" --from horizon", cli.ExitOK)
 		testenv.Eventually(t, name+" has the rows "+c.want, func() bool {
 			return call(t, "", words(csv+"^SELECT * FROM "+name+"^")...).out == c.want
 		})
@@ -50,19 +51,19 @@ func TestSQLOnNestedRecords(t *testing.T) {
 func TestAppUpdateExpandsOnlyNamedArrays(t *testing.T) {
 	t.Parallel()
 	u := newAWSUser(t, startDev(t, t.TempDir(), "--quotas", "off"), "")
-	u.expect("stream create orders", exitOK)
+	u.expect("stream create orders", cli.ExitOK)
 	u.putLines("orders", nestedOrders)
-	u.expect("app discover orders --output json", exitOK, `omits the column "qty" BIGINT $.lines[0:].qty`)
+	u.expect("app discover orders --output json", cli.ExitOK, `omits the column "qty" BIGINT $.lines[0:].qty`)
 	for name, c := range map[string]struct{ before, after, want string }{
 		"fewer": {"id, qty", "id, total", "id,total\n1,8\n2,3\n"},
 		"more":  {"id", "id, qty", "id,qty\n1,2\n1,3\n2,1\n"},
 		"other": {"id, qty", "id, text", "id,text\n1,late\n2,\n"},
 		"same":  {"id, qty", "qty, total", "qty,total\n2,8\n3,8\n1,3\n"},
 	} {
-		u.expect("stream create "+name+"s --shards 1", exitOK)
-		u.expect("app create "+name+" --source orders --to "+name+"s --sql ^SELECT "+c.before+" FROM orders^", exitOK)
-		u.expect("app update "+name+" --sql ^SELECT "+c.after+" FROM orders^", exitOK)
-		u.expect("app start "+name+" --from horizon", exitOK)
+		u.expect("stream create "+name+"s --shards 1", cli.ExitOK)
+		u.expect("app create "+name+" --source orders --to "+name+"s --sql ^SELECT "+c.before+" FROM orders^", cli.ExitOK)
+		u.expect("app update "+name+" --sql ^SELECT "+c.after+" FROM orders^", cli.ExitOK)
+		u.expect("app start "+name+" --from horizon", cli.ExitOK)
 		testenv.Eventually(t, name+" has the rows "+c.want, func() bool {
 			return call(t, "", words("sql --no-follow --output csv ^SELECT * FROM "+name+"s^")...).out == c.want
 		})
@@ -74,7 +75,7 @@ func (u awsUser) describes(app string, texts ...string) {
 	u.t.Helper()
 	for _, text := range texts {
 		testenv.Eventually(u.t, "app describe prints "+text, func() bool {
-			return strings.Contains(strings.Join(strings.Fields(u.expect("app describe "+app, exitOK)), " "), text)
+			return strings.Contains(strings.Join(strings.Fields(u.expect("app describe "+app, cli.ExitOK)), " "), text)
 		})
 	}
 }
@@ -82,7 +83,7 @@ func (u awsUser) describes(app string, texts ...string) {
 func TestSQLCountsCutText(t *testing.T) {
 	t.Parallel()
 	u := newAWSUser(t, startDev(t, t.TempDir(), "--quotas", "off"), "")
-	u.expect("stream create words", exitOK)
+	u.expect("stream create words", cli.ExitOK)
 	u.putLines("words", `{"w":"tea"}`+"\n"+`{"w":"cup   "}`+"\n"+`{"w":"été!"}`+"\n"+`{"w":"saucers"}`)
 	u.putS3("/shop", "")
 	u.putS3("/shop/long.csv", "k,n\n"+strings.Repeat("x", 70000)+",1\n")
@@ -96,15 +97,15 @@ func TestSQLCountsCutText(t *testing.T) {
 		`4 values too long for column "O"."FIXED" VARCHAR(2)`, `1 value too long for parameter "P" VARCHAR(4)`,
 		`4 values too long for log field "X" VARCHAR(2)`, `1 value too long for reference column "k" VARCHAR(65534)`,
 	}
-	u.expect("sql --no-follow"+definition+code, exitOK, cuts...)
+	u.expect("sql --no-follow"+definition+code, cli.ExitOK, cuts...)
 
-	u.expect("app create copy"+definition+"--sql "+code, exitOK)
-	u.expect("app start copy --from horizon", exitOK)
+	u.expect("app create copy"+definition+"--sql "+code, cli.ExitOK)
+	u.expect("app start copy --from horizon", cli.ExitOK)
 	u.describes("copy", cuts...)
-	u.expect("app describe copy --output json", exitOK, `"cutValues": 13`) // the CAST is not counted
+	u.expect("app describe copy --output json", cli.ExitOK, `"cutValues": 13`) // the CAST is not counted
 
 	// An update replays the old table before it loads the new one.
-	u.expect("app update copy", exitOK)
+	u.expect("app update copy", cli.ExitOK)
 	u.putLines("words", `{"w":"saucers"}`)
 	u.describes("copy", `1 value too long for input column`, `1 value too long for reference column`)
 }

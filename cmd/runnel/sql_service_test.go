@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -22,7 +23,7 @@ func TestSQLService(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	u.expect("stream create ones", exitOK)
+	u.expect("stream create ones", cli.ExitOK)
 	u.putLines("ones", strings.Repeat(`{"n":1}`, 300)) // rows of one record share their ROWTIME
 	input := &runnelv1.SqlInput{
 		Source: &runnelv1.SqlResource{Kind: &runnelv1.SqlResource_Stream{Stream: "ones"}},
@@ -101,5 +102,5 @@ func TestSQLService(t *testing.T) {
 	}
 	u.expectLines("app list", 53)
 	u.expectLines("app list --region eu-west-1", 52)
-	u.expect("app describe a99 --region eu-west-1", exitOK, "status READY")
+	u.expect("app describe a99 --region eu-west-1", cli.ExitOK, "status READY")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
@@ -42,7 +43,7 @@ func (u awsUser) begin(command string) *background {
 	ended := make(chan int, 1)
 	b := &background{t: u.t, command: command, interrupt: cancel, code: sync.OnceValue(func() int { return <-ended })}
 	go func() {
-		ended <- runIn(ctx, u.t, append(words(command), "--key", u.keyFile), stdio{nil, &b.out, &b.errs})
+		ended <- runIn(ctx, u.t, append(words(command), "--key", u.keyFile), cli.Stdio{In: nil, Out: &b.out, Err: &b.errs})
 	}()
 	u.t.Cleanup(func() { cancel(); b.code() })
 	return b
@@ -78,13 +79,13 @@ func (u awsUser) putLines(stream, lines string) {
 
 func (u awsUser) createOrders(stream string) {
 	u.t.Helper()
-	u.expect("stream create "+stream+" --shards 2", exitOK)
+	u.expect("stream create "+stream+" --shards 2", cli.ExitOK)
 	u.putLines(stream, sampleOrders)
 }
 
 func (u awsUser) expectExactly(command, want string, notes ...string) {
 	u.t.Helper()
-	if got := u.expect(command, exitOK, notes...); got != want {
+	if got := u.expect(command, cli.ExitOK, notes...); got != want {
 		u.t.Errorf("runnel %s printed\n%.2000s\nwant\n%s", command, got, want)
 	}
 }
@@ -112,31 +113,31 @@ func TestSQLOnHistory(t *testing.T) {
 	const script = ` ^CREATE STREAM a (n INTEGER); CREATE PUMP p AS INSERT INTO a SELECT "n" FROM source_sql_stream_001^`
 	u.expectExactly(csv+"--source orders"+script, "N\n1\n2\n0\n")
 	u.expectExactly(csv+"--source orders --limit 1 --show source_sql_stream_001"+script, "item,price,n\ntea,3.5,1\n")
-	u.expect(csv+script, exitUsage, "--source")
-	u.expect(csv+"--source orders --show b"+script, exitUsage, "A, error_stream")
+	u.expect(csv+script, cli.ExitUsage, "--source")
+	u.expect(csv+"--source orders --show b"+script, cli.ExitUsage, "A, error_stream")
 
-	u.expect("delivery create lake --from orders --to shop/lake/", exitOK)
-	u.expect(csv+"^SELECT n FROM lake^", exitOK, "n 1 2 0")
+	u.expect("delivery create lake --from orders --to shop/lake/", cli.ExitOK)
+	u.expect(csv+"^SELECT n FROM lake^", cli.ExitOK, "n 1 2 0")
 
-	u.expect("sql ^SELECT prize FROM orders^", exitUsage, "line 1, column 8", "| ^^^^^ ", `"price" DOUBLE`)
-	u.expect("sql ^SELECT * FROM orders, lake^", exitUsage, "only one stream")
-	u.expect("sql ^SELEC 1^", exitUsage, "expected SELECT or CREATE")
-	u.expect("sql ^SELECT * FROM orders LIMIT 1^", exitUsage, "--limit")
-	u.expect("sql ^SELECT * FROM far^", exitNotFound, "eu-west-1")
-	u.expect(`sql ^SELECT * FROM "000000000000/eu-west-1/far"^`, exitUsage, "not a valid stream name")
-	u.expect("sql --from last-stopped ^SELECT * FROM orders^", exitUsage, "only an application")
-	u.expect("sql --column ^n WIDE^ ^SELECT * FROM orders^", exitUsage, "WIDE")
-	u.expect("sql --column ^n INTEGER $[^ ^SELECT * FROM orders^", exitUsage, "$[")
-	u.expect("sql SELECT * FROM orders", exitUsage, "in quotes")
-	u.expect("sql \xff", exitUsage, "UTF-8")
+	u.expect("sql ^SELECT prize FROM orders^", cli.ExitUsage, "line 1, column 8", "| ^^^^^ ", `"price" DOUBLE`)
+	u.expect("sql ^SELECT * FROM orders, lake^", cli.ExitUsage, "only one stream")
+	u.expect("sql ^SELEC 1^", cli.ExitUsage, "expected SELECT or CREATE")
+	u.expect("sql ^SELECT * FROM orders LIMIT 1^", cli.ExitUsage, "--limit")
+	u.expect("sql ^SELECT * FROM far^", cli.ExitNotFound, "eu-west-1")
+	u.expect(`sql ^SELECT * FROM "000000000000/eu-west-1/far"^`, cli.ExitUsage, "not a valid stream name")
+	u.expect("sql --from last-stopped ^SELECT * FROM orders^", cli.ExitUsage, "only an application")
+	u.expect("sql --column ^n WIDE^ ^SELECT * FROM orders^", cli.ExitUsage, "WIDE")
+	u.expect("sql --column ^n INTEGER $[^ ^SELECT * FROM orders^", cli.ExitUsage, "$[")
+	u.expect("sql SELECT * FROM orders", cli.ExitUsage, "in quotes")
+	u.expect("sql \xff", cli.ExitUsage, "UTF-8")
 }
 
 func TestSQLLive(t *testing.T) {
 	t.Parallel()
 	n := startDev(t, t.TempDir(), "--quotas", "off")
 	u := newAWSUser(t, n, "")
-	u.expect("stream create events", exitOK)
-	u.expect("sql --no-follow ^SELECT * FROM events^", exitUsage, "no records")
+	u.expect("stream create events", cli.ExitOK)
+	u.expect("sql --no-follow ^SELECT * FROM events^", cli.ExitUsage, "no records")
 	rows := u.begin("sql --output csv ^SELECT STREAM * FROM events^").shows("is empty")
 	windows := u.begin("sql --output json ^SELECT COUNT(*) c FROM events GROUP BY STEP(ROWTIME BY INTERVAL '0.1' SECOND)^").shows("is empty")
 
@@ -144,15 +145,15 @@ func TestSQLLive(t *testing.T) {
 	rows.shows("text,n\na,1\n")
 	windows.shows(`{"C":1}`) // closed by time alone
 	windows.interrupt()
-	windows.ends(exitInterrupted, "")
+	windows.ends(cli.ExitInterrupted, "")
 
-	u.expect("stream reshard events --shards 2", exitOK)
+	u.expect("stream reshard events --shards 2", cli.ExitOK)
 	long := strings.Repeat("x", 300)
 	u.putLines("events", fmt.Sprintf(`{"text":%q,"n":9007199254740993}`, long))
 	rows.shows(long + ",9007199254740993\n") // neither is limited by the sample
 
-	if o := n.stop(); o.code != exitOK {
+	if o := n.stop(); o.code != cli.ExitOK {
 		t.Errorf("the node exited with code %d: %s", o.code, o.err)
 	}
-	rows.ends(exitUnavailable, "Run it again")
+	rows.ends(cli.ExitUnavailable, "Run it again")
 }

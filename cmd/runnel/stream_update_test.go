@@ -3,12 +3,15 @@ package main
 import (
 	"encoding/json"
 	"testing"
+
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/streamcmd"
 )
 
 func TestStreamSettings(t *testing.T) {
 	t.Parallel()
 	startDev(t, t.TempDir(), "--quotas", "off", "--log-level", "error")
-	see := func(args ...string) (v streamView) {
+	see := func(args ...string) (v streamcmd.StreamView) {
 		t.Helper()
 		if err := json.Unmarshal([]byte(must(t, "", append(args, "--output", "json")...)), &v); err != nil {
 			t.Fatal(err)
@@ -34,7 +37,7 @@ func TestStreamSettings(t *testing.T) {
 		{"stream", "create", "other", "--distribution", "auto"},
 		{"stream", "create", "other", "--warm-throughput", "1"},
 	} {
-		if o := call(t, "", args...); o.code != exitUsage {
+		if o := call(t, "", args...); o.code != cli.ExitUsage {
 			t.Errorf("%v: code %d %s", args, o.code, o.err)
 		}
 	}

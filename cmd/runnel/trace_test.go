@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"sync"
 	"testing"
+
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 )
 
 // What is put is told to a collector, at the latest when the node stops.
@@ -25,7 +27,7 @@ func TestTracesReachACollector(t *testing.T) {
 	dev := startDev(t, t.TempDir(), "--trace-to", collector.URL, "--trace-sample", "1")
 	must(t, "", "stream", "create", "orders")
 	must(t, "hello\n", "put", "orders", "--partition-key", "k")
-	if o := dev.stop(); o.code != exitOK {
+	if o := dev.stop(); o.code != cli.ExitOK {
 		t.Fatalf("stop: %+v", o)
 	}
 	mu.Lock()

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/domain/config"
 )
 
@@ -42,32 +44,27 @@ func addVersionFlag(root *cobra.Command) {
 	}
 }
 
-func newVersion(std stdio) *cobra.Command {
+func newVersion(std cli.Stdio) *cobra.Command {
 	var output string
 	s := &config.Settings{}
-	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
+	cli.AddOutput(s, &output)
 	cmd := &cobra.Command{
 		Use:     "version",
 		Short:   "Print the version",
 		Example: "  runnel version\n  runnel version --output json",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := s.Load(sources(cmd), config.Known()...); err != nil {
-				return err
-			}
-			v := struct {
-				Version string `json:"version"`
-				Go      string `json:"go"`
-				OS      string `json:"os"`
-				Arch    string `json:"arch"`
-			}{buildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH}
-			if output == "json" {
-				return printJSON(std.out, v)
-			}
-			_, err := fmt.Fprintln(std.out, versionText())
-			return err
-		},
 	}
-	s.Bind(cmd)
-	return cmd
+	return cli.Bind(cmd, s, func(_ context.Context, _ []string) error {
+		v := struct {
+			Version string `json:"version"`
+			Go      string `json:"go"`
+			OS      string `json:"os"`
+			Arch    string `json:"arch"`
+		}{buildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH}
+		if output == "json" {
+			return cli.PrintJSON(std.Out, v)
+		}
+		_, err := fmt.Fprintln(std.Out, versionText())
+		return err
+	})
 }

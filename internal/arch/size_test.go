@@ -20,8 +20,7 @@ var oversized = map[string]int{
 	"api/grpcapi":        4900,
 	"broker/metadata":    5800,
 	"broker/shardlog":    5400,
-	"client":             6000,  // every service adds methods
-	"cmd/runnel":         10000, // one file per command, and every service adds commands
+	"client":             6000, // every service adds methods
 	"delivery/jq":        3900,
 	"raftlog":            3200,
 }

@@ -60,6 +60,11 @@ func (s *Settings) Add(set Setting) *Setting {
 	return p
 }
 
+// AddSwitch adds a setting that is on or off, and off by default.
+func (s *Settings) AddSwitch(name, usage string, p *bool) {
+	s.Add(Setting{Name: name, Usage: "`on|off`: " + usage, Default: "off", Bool: true, Parse: Switch(p)})
+}
+
 // Check adds a rule over several settings, asked when each of them is sound.
 func (s *Settings) Check(rule func() error) { s.check = append(s.check, rule) }
 

@@ -69,7 +69,7 @@ func (b *bench) newS3Client(ctx context.Context) (*awss3.Client, error) {
 	}
 	nodes.transport = &http.Transport{TLSClientConfig: cfg.TLS, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Second, ResponseHeaderTimeout: s3Timeout, DisableCompression: true}
 	return awss3.New(awss3.Options{
-		BaseEndpoint: aws.String(cfg.Endpoint), UsePathStyle: true, Region: cmp.Or(b.remote.Region(), regions.Home.Region), HTTPClient: nodes,
+		BaseEndpoint: aws.String(cfg.Endpoint), UsePathStyle: true, Region: cmp.Or(b.remote.Region, regions.Home.Region), HTTPClient: nodes,
 		Credentials: credentials.NewStaticCredentialsProvider(cmp.Or(cfg.AccessKeyID, "any"), cmp.Or(cfg.SecretAccessKey, "any"), cfg.SessionToken),
 
 		DisableLogOutputChecksumValidationSkipped: true,
@@ -97,7 +97,7 @@ func (b *bench) awsAddresses(ctx context.Context) (addresses []string, _ error) 
 	if len(addresses) > 0 {
 		return addresses, nil
 	}
-	if host, port, _ := net.SplitHostPort(b.remote.Config().Endpoint); port == defaultGRPCPort {
+	if host, port, _ := net.SplitHostPort(b.remote.Config.Endpoint); port == defaultGRPCPort {
 		return []string{net.JoinHostPort(host, defaultAWSPort)}, nil
 	}
 	return nil, cli.Usage("the node at --endpoint does not advertise the address of its AWS API; specify it with --http")
@@ -138,7 +138,7 @@ func (n *nodeBuckets) Create(ctx context.Context, name string) error {
 		return withStoreHint(err)
 	}
 	// With the address of another cluster, the load would wait in vain for its objects.
-	_, err = runnelv1.NewBucketServiceClient(n.nativeClient().ReadConn()).ListObjects(ctx, &runnelv1.ListObjectsRequest{Bucket: name, Region: n.remote.Region()})
+	_, err = runnelv1.NewBucketServiceClient(n.nativeClient().ReadConn()).ListObjects(ctx, &runnelv1.ListObjectsRequest{Bucket: name, Region: n.remote.Region})
 	if err != nil && stream.CodeOf(err) == stream.CodeNotFound {
 		err = cli.Usage("%s and --endpoint belong to different clusters; correct --http", aws.ToString(c.Options().BaseEndpoint))
 	}

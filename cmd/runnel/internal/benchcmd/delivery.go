@@ -19,7 +19,7 @@ func (b *bench) deliverySettings() {
 		formats = append(formats, string(f))
 	}
 	s.Add(config.Setting{Name: "delivery", Usage: "`NAME` of an existing delivery stream to use (default: a temporary delivery stream)", Parse: cli.AnyText(&d.Name)})
-	s.Add(config.Setting{Name: "direct", Usage: "`on|off`: put into the temporary delivery stream itself, instead of into a source stream", Default: "off", Bool: true, Parse: config.Switch(&d.Direct)})
+	s.AddSwitch("direct", "put into the temporary delivery stream itself, instead of into a source stream", &d.Direct)
 	s.Add(config.Setting{Name: "bucket", Usage: "`NAME` of an existing bucket in which to use a temporary folder (default: a temporary bucket)", Parse: cli.AnyText(&d.To.Name)})
 	s.Add(config.Setting{Name: "buffer-size", Usage: "deliver when this many `MIB` are buffered, even before --buffer-for has passed", Default: "5", Parse: config.Int(&d.To.BufferMiB, 1, 128)})
 	s.Add(config.Setting{Name: "buffer-for", Usage: "deliver after buffering for `DURATION`, in whole seconds, even if --buffer-size is not reached", Default: "5s", Parse: config.Duration(&d.To.BufferFor, 0, 15*time.Minute)})

@@ -49,7 +49,7 @@ func (b reportFiles) path(name string) string {
 
 // create makes the files before there is anything to lose. It overwrites neither an input nor one
 // report with another: that is an error if strict, and otherwise the report is left out with a warning.
-func (b reportFiles) create(std Stdio, strict bool, used usedFiles) (err error) {
+func (b reportFiles) create(std cli.Stdio, strict bool, used usedFiles) (err error) {
 	for _, f := range b {
 		if f.path == "" {
 			continue

@@ -16,7 +16,7 @@ import (
 )
 
 // newRecords returns the command that prints the records of a load instead of putting them.
-func newRecords(std Stdio) *cobra.Command {
+func newRecords(std cli.Stdio) *cobra.Command {
 	b := &bench{std: std, settings: &config.Settings{}, load: "records"}
 	count, output := 0, ""
 	b.recordSettings()
@@ -32,18 +32,13 @@ samples, or to write test data.`,
   runnel bench records --samples orders.jsonl --key-field customer.id --output json
   runnel bench records --events --count 100000 > events.jsonl`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := b.settings.Load(cli.Sources(cmd), config.Known()...); err != nil {
-				return err
-			}
-			if err := b.workload.read(defaultLimits); err != nil {
-				return cli.Usage("%w", err)
-			}
-			return b.printRecords(cmd.Context(), count, output == "json")
-		},
 	}
-	b.settings.Bind(cmd)
-	return cmd
+	return cli.Bind(cmd, b.settings, func(ctx context.Context, _ []string) error {
+		if err := b.workload.read(defaultLimits); err != nil {
+			return cli.Usage("%w", err)
+		}
+		return b.printRecords(ctx, count, output == "json")
+	})
 }
 
 // printedRecord has the members that "runnel tail --output json" gives a key and a payload.

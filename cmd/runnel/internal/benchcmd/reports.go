@@ -2,9 +2,11 @@ package benchcmd
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -17,17 +19,13 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/threshold"
 	"github.com/runnel-io/runnel/internal/domain/config"
-	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 
 func readReport(path string) (*figures.Report, error) {
 	const maxReport = 256 << 20 // a soak of several days has a point for every second
-	text, err := textfile.ReadFile(path, maxReport)
+	text, err := cli.ReadJSON(path, maxReport)
 	if err != nil {
-		return nil, &cli.Failure{Code: cli.ExitUsage, Err: err}
-	}
-	if err := textfile.CheckJSON(text); err != nil {
-		return nil, cli.Usage("%s: %w", path, err)
+		return nil, cli.Usage("%w", err)
 	}
 	r, err := figures.Read(bytes.NewReader(text))
 	if err != nil {
@@ -36,7 +34,7 @@ func readReport(path string) (*figures.Report, error) {
 	return r, nil
 }
 
-func newCompare(std Stdio) *cobra.Command {
+func newCompare(std cli.Stdio) *cobra.Command {
 	return &cobra.Command{
 		Use:   "compare A B",
 		Short: "Compare two reports side by side",
@@ -44,12 +42,7 @@ func newCompare(std Stdio) *cobra.Command {
 that differ.`,
 		Example: `  runnel bench compare before.json after.json
   runnel bench produce --json after.json && runnel bench compare before.json after.json`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 2 {
-				return cli.Usage("specify two reports")
-			}
-			return nil
-		},
+		Args: cli.Args(2, 2, "specify two reports"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			a, err := readReport(args[0])
 			if err != nil {
@@ -64,7 +57,7 @@ that differ.`,
 	}
 }
 
-func newMerge(std Stdio) *cobra.Command {
+func newMerge(std cli.Stdio) *cobra.Command {
 	s := &config.Settings{}
 	var files reportFiles
 	files.add(s)
@@ -77,19 +70,9 @@ the percentiles cover all requests. The merged figures must meet --threshold or,
 reports.`,
 		Example: `  runnel bench merge 1.json 2.json 3.json --html all.html
   for i in 1 2 3; do runnel bench produce --stream load --json $i.json & done; wait`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return cli.Usage("specify the reports to merge")
-			}
-			return nil
-		},
+		Args: cli.Args(1, math.MaxInt, "specify the reports to merge"),
 	}
-	s.Bind(cmd)
-	limits.allowRepeats(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := s.Load(cli.Sources(cmd), config.Known()...); err != nil {
-			return err
-		}
+	cli.Bind(cmd, s, func(_ context.Context, args []string) error {
 		reports, err := readDistinct(std, args)
 		if err != nil {
 			return err
@@ -122,12 +105,13 @@ reports.`,
 			return err
 		}
 		return mergedOutcome(all, reports)
-	}
+	})
+	limits.allowRepeats(cmd)
 	return cmd
 }
 
 // readDistinct reads reports, and leaves out those that repeat an earlier one, which would double its rates.
-func readDistinct(std Stdio, paths []string) (reports []*figures.Report, _ error) {
+func readDistinct(std cli.Stdio, paths []string) (reports []*figures.Report, _ error) {
 	first := map[[sha256.Size]byte]string{}
 	for _, path := range paths {
 		r, err := readReport(path)

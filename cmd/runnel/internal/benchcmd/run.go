@@ -16,14 +16,16 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/threshold"
 	"github.com/runnel-io/runnel/internal/domain/config"
 )
 
 // bench is the state of one load command.
 type bench struct {
-	std      Stdio
-	remote   Remote
+	std      cli.Stdio
+	remote   *remote.Remote
+	options  []client.Option // of the gRPC clients, beside their credentials
 	settings *config.Settings
 	load     string
 	target
@@ -38,8 +40,9 @@ type bench struct {
 	searchMax  float64
 }
 
-func newLoad(std Stdio, remote Remote, l loadCommand) *cobra.Command {
-	b := &bench{std: std, remote: remote, settings: remote.Settings(), load: l.name}
+func newLoad(std cli.Stdio, l loadCommand) *cobra.Command {
+	r := remote.New(std, remote.Cluster, "table", "json")
+	b := &bench{std: std, remote: r, settings: r.Settings, load: l.name}
 	b.run.Readers, b.run.Idle = 1, 200*time.Millisecond // for the loads without these settings
 	b.targetSettings()
 	b.settings.Add(config.Setting{Name: "duration", Usage: "`DURATION` of the run; 0s runs until Ctrl-C", Default: l.duration, Parse: config.Duration(&b.run.Duration, 0, 10*365*24*time.Hour)})
@@ -58,29 +61,14 @@ func newLoad(std Stdio, remote Remote, l loadCommand) *cobra.Command {
 	})
 	b.files.add(b.settings)
 	cmd := &cobra.Command{Use: l.name, Short: l.short, Long: l.long, Example: l.example, Args: cobra.NoArgs}
-	b.settings.Bind(cmd)
+	cli.Bind(cmd, b.settings, func(ctx context.Context, _ []string) error {
+		return b.do(ctx)
+	})
 	limits.allowRepeats(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := b.settings.Load(cli.Sources(cmd), config.Known()...); err != nil {
-			return err
-		}
-		return b.do(cmd.Context())
-	}
 	return cmd
 }
 
 func (b *bench) traits() scenario.Traits { return scenario.TraitsOf(b.load, b.run) }
-
-// withOptions is a Remote whose gRPC clients have further options.
-type withOptions struct {
-	Remote
-	more []client.Option
-}
-
-func (r withOptions) Credentials() ([]client.Option, error) {
-	opts, err := r.Remote.Credentials()
-	return append(opts, r.more...), err
-}
 
 // clientOptions returns the options that the load's gRPC clients need beside their credentials.
 func (b *bench) clientOptions(ctx context.Context) (opts []client.Option) {
@@ -107,7 +95,7 @@ func (b *bench) do(ctx context.Context) error {
 	if err := b.useRegion(ctx); err != nil {
 		return err
 	}
-	b.remote = withOptions{b.remote, b.clientOptions(ctx)}
+	b.options = b.clientOptions(ctx)
 	service, done, err := b.service()
 	if err != nil {
 		return err
@@ -171,7 +159,7 @@ func (b *bench) publish(r *figures.Report) error {
 	if err := b.files.write(r); err != nil {
 		return err
 	}
-	if b.remote.Config().Output == "json" {
+	if b.remote.JSON() {
 		return r.WriteJSON(b.std.Out)
 	}
 	return r.Text(b.std.Out)

@@ -17,7 +17,7 @@ import (
 // searchSettings adds the settings of the search for the highest rate.
 func (b *bench) searchSettings() {
 	s, highest := b.settings, 0
-	s.Add(config.Setting{Name: "search", Usage: "`on|off`: find the highest rate that meets --threshold, in steps of --duration that start at --rate", Default: "off", Bool: true, Parse: config.Switch(&b.search)})
+	s.AddSwitch("search", "find the highest rate that meets --threshold, in steps of --duration that start at --rate", &b.search)
 	s.Add(config.Setting{Name: "search-max", Usage: "highest rate that --search tries, in `RECORDS` per second", Default: "10000000", Parse: config.Int(&highest, 1, 1e9)})
 	s.Check(func() error {
 		b.searchMax = float64(highest)

@@ -24,7 +24,7 @@ func (b *bench) putSettings() {
 // producerSettings adds the settings of the client's producer.
 func (b *bench) producerSettings() {
 	s, cfg, on := b.settings, &producer.Config{}, false
-	s.Add(config.Setting{Name: "producer", Usage: "`on|off`: put through the Go client's batching producer", Default: "off", Bool: true, Parse: config.Switch(&on)})
+	s.AddSwitch("producer", "put through the Go client's batching producer", &on)
 	s.Add(config.Setting{Name: "linger", Usage: "`DURATION` that a batch waits for more records; requires --producer", Default: "0s", Parse: config.Duration(&cfg.Linger, 0, time.Minute)})
 	s.Add(config.Setting{Name: "batch-bytes", Usage: "maximum batch size in `BYTES`; requires --producer", Default: strconv.Itoa(stream.MaxOnceBytes), Parse: config.Int(&cfg.BatchBytes, 1, stream.MaxOnceBytes)})
 	s.Check(func() error {
@@ -56,7 +56,7 @@ func (b *bench) readerSettings(readers int) {
 // pollSettings adds the settings of readers that poll unless they are told to subscribe.
 func (b *bench) pollSettings() {
 	s, run := b.settings, &b.run
-	s.Add(config.Setting{Name: "push", Usage: "`on|off`: read by subscription instead of polling", Default: "off", Bool: true, Parse: config.Switch(&run.Push)})
+	s.AddSwitch("push", "read by subscription instead of polling", &run.Push)
 	s.Add(config.Setting{Name: "idle", Usage: "`DURATION` between polls of a reader that has caught up", Default: "200ms", Parse: config.Duration(&run.Idle, 0, time.Minute)})
 }
 
@@ -70,7 +70,7 @@ func (b *bench) receiverSettings() {
 	s, run := b.settings, &b.run
 	s.Add(config.Setting{Name: "receivers", Usage: "`COUNT` of concurrent receivers", Default: "16", Parse: config.Int(&run.Readers, 1, 10_000)})
 	s.Add(config.Setting{Name: "receive-batch", Usage: "maximum number of `RECORDS` per receive: up to 1000 over gRPC, or 10 over the AWS API", Default: "10", Parse: config.Int(&run.ReceiveBatch, 1, 1000)})
-	s.Add(config.Setting{Name: "push", Usage: "`on|off`: receive and acknowledge on gRPC streams instead of polling", Default: "off", Bool: true, Parse: config.Switch(&run.Push)})
+	s.AddSwitch("push", "receive and acknowledge on gRPC streams instead of polling", &run.Push)
 	s.Check(func() error {
 		if b.protocol != "grpc" && (run.Push || run.ReceiveBatch > 10) {
 			return errors.New("--push and a --receive-batch above 10 require --protocol grpc")

@@ -13,7 +13,7 @@ func (b *bench) strict() bool {
 }
 
 // rejectOrWarn returns a fault of the input as a usage error if strict, and otherwise prints it.
-func rejectOrWarn(std Stdio, strict bool, fault error) error {
+func rejectOrWarn(std cli.Stdio, strict bool, fault error) error {
 	switch {
 	case fault == nil:
 	case strict:

@@ -33,8 +33,8 @@ func (b *bench) targetSettings() {
 	s := b.settings
 	s.Add(config.Setting{Name: "protocol", Usage: "`grpc|json|cbor`: use Runnel's gRPC API, or the AWS API with JSON or CBOR encoding", Default: "grpc", Parse: config.OneOf(&b.protocol, "grpc", "json", "cbor")})
 	s.Add(config.Setting{Name: "http", Usage: "`ADDRESS` or URL of the AWS API, for --protocol json and cbor, and for the buckets of bench delivery", Default: "127.0.0.1:4567", Parse: config.Text(&b.http)})
-	s.Add(config.Setting{Name: "http2", Usage: "`on|off`: use HTTP/2 for all AWS API requests", Default: "off", Bool: true, Parse: config.Switch(&b.http2)})
-	s.Add(config.Setting{Name: "http2-push", Usage: "`on|off`: use HTTP/2 for SubscribeToShard even without --http2", Default: "off", Bool: true, Parse: config.Switch(&b.http2Push)})
+	s.AddSwitch("http2", "use HTTP/2 for all AWS API requests", &b.http2)
+	s.AddSwitch("http2-push", "use HTTP/2 for SubscribeToShard even without --http2", &b.http2Push)
 	s.Add(config.Setting{Name: "connections", Usage: "`COUNT` of gRPC connections per node for puts", Default: "2", Parse: config.Int(&b.connections, 1, 64)})
 	s.Add(config.Setting{Name: "stream", Usage: "`NAME` of an existing stream to use (default: a temporary stream)", Parse: cli.AnyText(&b.run.Stream)})
 	s.Add(config.Setting{Name: "shards", Usage: "`COUNT` of shards in the temporary stream", Default: "4", Parse: config.Int(&b.run.Shards, 1, 10_000)})
@@ -53,7 +53,7 @@ func (b *bench) service() (scenario.Service, func() error, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		s, err := overgrpc.New(b.remote.Config().Endpoint, b.connections, opts...)
+		s, err := overgrpc.New(b.remote.Config.Endpoint, b.connections, append(opts, b.options...)...)
 		if err != nil {
 			return nil, nil, cli.Usage("endpoint: %w", err)
 		}
@@ -76,13 +76,13 @@ func (b *bench) overAWS() (scenario.Service, func() error, error) {
 
 // awsConfig returns how to reach the AWS API at an address or URL.
 func (b *bench) awsConfig(url string) (overaws.Config, error) {
-	keyID, secret, sessionToken, err := b.remote.AccessKey()
+	key, err := b.remote.AccessKey()
 	if err != nil {
 		return overaws.Config{}, err
 	}
 	scheme := "http://"
 	var secure *tls.Config
-	if b.remote.Config().CA != "" {
+	if b.remote.Config.CA != "" {
 		if secure, err = b.remote.TLS(); err != nil {
 			return overaws.Config{}, err
 		}
@@ -93,8 +93,8 @@ func (b *bench) awsConfig(url string) (overaws.Config, error) {
 	}
 	return overaws.Config{
 		TLS:      secure,
-		Endpoint: url, Encoding: b.protocol, HTTP2: b.http2, HTTP2Push: b.http2Push, Region: cmp.Or(b.remote.Region(), os.Getenv("AWS_REGION")),
-		AccessKeyID: keyID, SecretAccessKey: secret, SessionToken: sessionToken,
+		Endpoint: url, Encoding: b.protocol, HTTP2: b.http2, HTTP2Push: b.http2Push, Region: cmp.Or(b.remote.Region, os.Getenv("AWS_REGION")),
+		AccessKeyID: key.ID, SecretAccessKey: key.Secret, SessionToken: key.SessionToken,
 	}, nil
 }
 
@@ -108,7 +108,7 @@ func (b *bench) isChosen(name string) bool {
 
 // useRegion applies --region to stream names. The AWS protocol has the region in its signatures.
 func (b *bench) useRegion(ctx context.Context) error {
-	if b.protocol != "grpc" || b.remote.Region() == "" {
+	if b.protocol != "grpc" || b.remote.Region == "" {
 		return nil
 	}
 	c, err := b.remote.Connect(ctx)

@@ -1,4 +1,6 @@
-// Package cli holds what all commands share: exit codes, sources of settings, and output formats.
+// Package cli holds what all commands share: settings, checks of arguments, output formats and exit
+// codes. A command that needs no node passes its settings to [Bind]; package remote has the same for
+// the others. A command returns its error, and main passes that to [Report].
 package cli
 
 import (

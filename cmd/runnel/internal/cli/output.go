@@ -137,3 +137,11 @@ func GroupName(id uint32) string {
 	}
 	return fmt.Sprint(id)
 }
+
+// Hours formats a retention period: "24 hours", "7 days".
+func Hours(hours int) string {
+	if hours > 24 && hours%24 == 0 {
+		return fmt.Sprintf("%d days", hours/24)
+	}
+	return fmt.Sprintf("%d hours", hours)
+}

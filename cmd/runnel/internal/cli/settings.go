@@ -1,11 +1,16 @@
 package cli
 
 import (
+	"context"
+	"fmt"
+	"io"
 	"os"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 
 // EnvironmentKey is the context key of a function that replaces os.LookupEnv for the settings of a
@@ -34,14 +39,45 @@ func Sources(cmd *cobra.Command) config.Sources {
 	return src
 }
 
-// OneArg requires exactly one argument, and fails with text otherwise.
-func OneArg(text string) cobra.PositionalArgs {
+// Stdio is where a command reads and writes.
+type Stdio struct {
+	In       io.Reader
+	Out, Err io.Writer
+}
+
+// Bind gives cmd a flag for each setting, and makes it call run once the settings are loaded.
+func Bind(cmd *cobra.Command, s *config.Settings, run func(ctx context.Context, args []string) error) *cobra.Command {
+	s.Bind(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := s.Load(Sources(cmd), config.Known()...); err != nil {
+			return err
+		}
+		return run(cmd.Context(), args)
+	}
+	return cmd
+}
+
+// AddOutput adds --output to a command that needs no node.
+func AddOutput(s *config.Settings, format *string) {
+	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(format, "table", "json")})
+}
+
+// Args requires from least to most arguments, and fails with text otherwise.
+func Args(least, most int, text string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
-		if len(args) != 1 {
+		if len(args) < least || len(args) > most {
 			return Usage("%s", text)
 		}
 		return nil
 	}
+}
+
+// OneArg requires exactly one argument, and fails with text otherwise.
+func OneArg(text string) cobra.PositionalArgs { return Args(1, 1, text) }
+
+// UTF8 adds [CheckUTF8] to a check of arguments.
+func UTF8(check cobra.PositionalArgs) cobra.PositionalArgs {
+	return cobra.MatchAll(check, func(_ *cobra.Command, args []string) error { return CheckUTF8(args...) })
 }
 
 // AnyText parses a setting that may be empty.
@@ -50,4 +86,39 @@ func AnyText(p *string) func(string) error {
 		*p = text
 		return nil
 	}
+}
+
+// OptionalValue parses a setting only if it is not empty.
+func OptionalValue(parse func(string) error) func(string) error {
+	return func(text string) error {
+		if text == "" {
+			return nil
+		}
+		return parse(text)
+	}
+}
+
+// CheckUTF8 rejects arguments that a gRPC string cannot hold.
+func CheckUTF8(args ...string) error {
+	for _, arg := range args {
+		if !utf8.ValidString(arg) {
+			return Usage("%q is not valid UTF-8", arg)
+		}
+	}
+	return nil
+}
+
+// MaxTextFile limits the decoded size of a file that is read whole.
+const MaxTextFile = 1 << 20
+
+// ReadJSON returns the text of a file that holds one valid JSON value.
+func ReadJSON(name string, limit int) ([]byte, error) {
+	text, err := textfile.ReadFile(name, limit)
+	if err != nil {
+		return nil, err
+	}
+	if err := textfile.CheckJSON(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return text, nil
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	commands "github.com/runnel-io/runnel/cmd/runnel/internal/local"
 )
 
@@ -44,7 +45,7 @@ func runCert(t *testing.T, text string) {
 	if quoted == nil {
 		t.Fatalf("no command in %q", text)
 	}
-	cmd := commands.Cert(commands.Stdio{Out: io.Discard})
+	cmd := commands.Cert(cli.Stdio{Out: io.Discard})
 	cmd.SetArgs(strings.Fields(strings.NewReplacer("NAME...", "one", "NAME", "one", "NEW_DIR", "new").Replace(quoted[1])))
 	if err := cmd.ExecuteContext(t.Context()); err != nil {
 		t.Fatalf("%s: %v", quoted[0], err)

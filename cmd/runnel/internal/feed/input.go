@@ -52,10 +52,7 @@ func (in *Input) Add(s *config.Settings) {
 		Name: "format", Usage: "`FORMAT` of the input: lines, json (documents or an array), csv, or auto to choose by the file name",
 		Default: "auto", Parse: config.OneOf(&in.format, "auto", "lines", "json", "csv"),
 	})
-	s.Add(config.Setting{
-		Name: "raw", Usage: "`on|off`: split the input at line feeds only, and keep every other byte and every blank line",
-		Default: "off", Bool: true, Parse: config.Switch(&in.raw),
-	})
+	s.AddSwitch("raw", "split the input at line feeds only, and keep every other byte and every blank line", &in.raw)
 	s.Add(config.Setting{
 		Name: "skip-records", Usage: "leave out the first `COUNT` records: a CSV header, or those that an interrupted run stored",
 		Default: "0", Parse: config.Int(&in.Skip, 0, math.MaxInt),

@@ -52,25 +52,20 @@ func BackupFailure(err error) error {
 
 // offline is a command that needs no node.
 func offline(cmd *cobra.Command, s *config.Settings, do func(ctx context.Context, from backup.Place) error) *cobra.Command {
-	s.Bind(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := s.Load(cli.Sources(cmd), config.Known()...); err != nil {
-			return err
-		}
-		from, err := location.Open(cmd.Context(), args[0])
+	return cli.Bind(cmd, s, func(ctx context.Context, args []string) error {
+		from, err := location.Open(ctx, args[0])
 		if err != nil {
 			return err
 		}
-		return BackupFailure(do(cmd.Context(), from))
-	}
-	return cmd
+		return BackupFailure(do(ctx, from))
+	})
 }
 
 // BackupList returns "runnel backup list".
-func BackupList(std Stdio) *cobra.Command {
+func BackupList(std cli.Stdio) *cobra.Command {
 	var output string
 	s := &config.Settings{}
-	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
+	cli.AddOutput(s, &output)
 	cmd := &cobra.Command{
 		Use:     "list DEST",
 		Short:   "List the backups in a directory or bucket",
@@ -89,7 +84,7 @@ func BackupList(std Stdio) *cobra.Command {
 	})
 }
 
-func listJSON(std Stdio, complete []backup.Entry) error {
+func listJSON(std cli.Stdio, complete []backup.Entry) error {
 	views := []BackupView{}
 	var errs []error
 	for _, e := range complete {
@@ -102,7 +97,7 @@ func listJSON(std Stdio, complete []backup.Entry) error {
 	return errors.Join(cli.PrintJSON(std.Out, views), errors.Join(errs...))
 }
 
-func listTable(std Stdio, complete []backup.Entry, interrupted []string) error {
+func listTable(std cli.Stdio, complete []backup.Entry, interrupted []string) error {
 	t := cli.NewTable(std.Out, "BACKUP", "CLUSTER", "BEGUN", "GROUPS", "SIZE", "NEW")
 	var errs []error
 	for _, e := range complete {
@@ -123,7 +118,7 @@ func listTable(std Stdio, complete []backup.Entry, interrupted []string) error {
 }
 
 // BackupVerify returns "runnel backup verify".
-func BackupVerify(std Stdio) *cobra.Command {
+func BackupVerify(std cli.Stdio) *cobra.Command {
 	var id string
 	s := &config.Settings{}
 	addID(s, &id)

@@ -15,15 +15,12 @@ import (
 )
 
 // BackupPrune returns "runnel backup prune".
-func BackupPrune(std Stdio) *cobra.Command {
+func BackupPrune(std cli.Stdio) *cobra.Command {
 	var keep int
 	var interrupted bool
 	s := &config.Settings{}
 	s.Add(config.Setting{Name: "keep", Usage: "keep the newest `COUNT` backups of each cluster", Default: "7", Parse: config.Int(&keep, 1, 1<<20)})
-	s.Add(config.Setting{
-		Name: "interrupted", Usage: "`on|off`: remove markers left by a killed backup or prune; use only if neither is running", Default: "off", Bool: true,
-		Parse: config.Switch(&interrupted),
-	})
+	s.AddSwitch("interrupted", "remove markers left by a killed backup or prune; use only if neither is running", &interrupted)
 	cmd := &cobra.Command{
 		Use:   "prune DEST",
 		Short: "Delete old backups and unreferenced files",

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,7 +17,7 @@ import (
 )
 
 // Cert returns "runnel cert".
-func Cert(std Stdio) *cobra.Command {
+func Cert(std cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "cert",
 		Short:   "Create, renew and inspect TLS certificates",
@@ -78,21 +79,16 @@ func (s *certSettings) life() time.Duration { return time.Duration(s.days) * 24 
 
 // bind gives cmd the flags and runs do when they are read.
 func (s *certSettings) bind(cmd *cobra.Command, do func(args []string) error) *cobra.Command {
-	s.Bind(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := s.Load(cli.Sources(cmd), config.Known()...); err != nil {
-			return err
-		}
+	return cli.Bind(cmd, &s.Settings, func(_ context.Context, args []string) error {
 		err := do(args)
 		if errors.Is(err, fs.ErrExist) {
 			return &cli.Failure{Code: cli.ExitInUse, Err: err, Hint: "Existing files are not overwritten. Write to another directory with --out, then move the files into place."}
 		}
 		return err
-	}
-	return cmd
+	})
 }
 
-func newCertAuthorities(std Stdio) *cobra.Command {
+func newCertAuthorities(std cli.Stdio) *cobra.Command {
 	s := &certSettings{}
 	s.addDir()
 	s.addDays("3650")
@@ -111,7 +107,7 @@ func newCertAuthorities(std Stdio) *cobra.Command {
 	})
 }
 
-func newCertMake(std Stdio, kind cert.Kind, short string) *cobra.Command {
+func newCertMake(std cli.Stdio, kind cert.Kind, short string) *cobra.Command {
 	s := &certSettings{}
 	var out, hosts string
 	s.addDir()

@@ -12,7 +12,7 @@ import (
 // authorityLife is that of "runnel cert ca".
 const authorityLife = 3650 * 24 * time.Hour
 
-func newCertCluster(std Stdio) *cobra.Command {
+func newCertCluster(std cli.Stdio) *cobra.Command {
 	s := &certSettings{}
 	var out, hosts string
 	s.addDir()

@@ -11,7 +11,6 @@ import (
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/domain/cert"
-	"github.com/runnel-io/runnel/internal/domain/config"
 )
 
 // CertView is a certificate as --output json shows it.
@@ -24,11 +23,11 @@ type CertView struct {
 	DaysLeft int      `json:"daysLeft"` // negative once it has expired
 }
 
-func newCertShow(std Stdio) *cobra.Command {
+func newCertShow(std cli.Stdio) *cobra.Command {
 	s := &certSettings{}
 	var output string
 	s.addDir()
-	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
+	cli.AddOutput(&s.Settings, &output)
 	cmd := &cobra.Command{
 		Use:     "show [FILE...]",
 		Short:   "Show the names and expiry dates of certificates",

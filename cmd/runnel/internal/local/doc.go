@@ -1,11 +1,3 @@
 // Package local holds the commands that need no client of the cluster: they work on certificates, key
 // rings, backups and stopped nodes' data, or probe an admin port.
 package local
-
-import "io"
-
-// Stdio is where a command reads and writes.
-type Stdio struct {
-	In       io.Reader
-	Out, Err io.Writer
-}

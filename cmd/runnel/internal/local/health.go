@@ -20,7 +20,7 @@ import (
 const healthPatience = 5 * time.Second
 
 // Health returns "runnel health".
-func Health(std Stdio) *cobra.Command {
+func Health(std cli.Stdio) *cobra.Command {
 	var admin string
 	s := &config.Settings{}
 	s.Add(config.Setting{Name: "admin", Usage: "admin `ADDRESS` of the node", Default: "127.0.0.1:7071", Parse: config.Address(&admin)})
@@ -34,22 +34,17 @@ prints the reason and exits with code 3. Use it as a container health check.
 The admin address serves the same check at /readyz, and a liveness check at /healthz.`,
 		Example: "  runnel health\n  runnel health --admin 10.0.0.1:7071",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := s.Load(cli.Sources(cmd), config.Known()...); err != nil {
-				return err
-			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), healthPatience)
-			defer cancel()
-			said, err := askReady(ctx, admin)
-			if err != nil {
-				return err
-			}
-			_, err = fmt.Fprintln(std.Out, said)
-			return err
-		},
 	}
-	s.Bind(cmd)
-	return cmd
+	return cli.Bind(cmd, s, func(ctx context.Context, _ []string) error {
+		ctx, cancel := context.WithTimeout(ctx, healthPatience)
+		defer cancel()
+		said, err := askReady(ctx, admin)
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintln(std.Out, said)
+		return err
+	})
 }
 
 const adminPortHint = "--admin takes the node's admin address, on port 7071 by default."

@@ -17,10 +17,10 @@ import (
 )
 
 // Inspect returns "runnel inspect".
-func Inspect(std Stdio) *cobra.Command {
+func Inspect(std cli.Stdio) *cobra.Command {
 	var output string
 	s := &config.Settings{}
-	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
+	cli.AddOutput(s, &output)
 	cmd := &cobra.Command{
 		Use:     "inspect DIR",
 		Short:   "Inspect and verify the data directory of a stopped node",
@@ -47,20 +47,15 @@ Exit code 7 means that corruption was found, or that the store cannot be opened.
 			return nil
 		},
 	}
-	s.Bind(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := s.Load(cli.Sources(cmd), config.Known()...); err != nil {
-			return err
-		}
-		return inspectDir(cmd.Context(), std, args[0], output == "json")
-	}
-	return cmd
+	return cli.Bind(cmd, s, func(ctx context.Context, args []string) error {
+		return inspectDir(ctx, std, args[0], output == "json")
+	})
 }
 
 const repairHint = `Start the node and run "runnel cluster verify", which repairs what has another copy and names what is lost.
 If the node does not start, replace it or restore a backup.`
 
-func inspectDir(ctx context.Context, std Stdio, dir string, asJSON bool) error {
+func inspectDir(ctx context.Context, std cli.Stdio, dir string, asJSON bool) error {
 	bar := progress.NewBar(std.Err, -1, "checking", true)
 	defer bar.Finish()
 	report, err := inspect.Run(ctx, inspect.Config{
@@ -89,7 +84,7 @@ func inspectDir(ctx context.Context, std Stdio, dir string, asJSON bool) error {
 	return err
 }
 
-func printReport(std Stdio, r *inspect.Report) error {
+func printReport(std cli.Stdio, r *inspect.Report) error {
 	fmt.Fprintf(std.Out, "node %s in %s: %s\nmetadata: %s\n", r.Node, cli.Home(r.Dir), cli.Plural(len(r.Streams), "stream"), logText(r.Metadata))
 	for _, g := range r.Groups {
 		fmt.Fprintf(std.Out, "\ngroup %d: next position %s, time %s, %s\n  kind %s, %s\n",

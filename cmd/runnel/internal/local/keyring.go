@@ -1,6 +1,7 @@
 package local
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,7 +17,7 @@ import (
 )
 
 // Keyring returns "runnel keyring".
-func Keyring(std Stdio) *cobra.Command {
+func Keyring(std cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "keyring",
 		Short:   "Manage the keys for stream encryption",
@@ -42,14 +43,9 @@ func ringCommand(cmd *cobra.Command, s *config.Settings, run func(path string, a
 	s.Add(config.Setting{
 		Name: "keyring", Usage: "key ring `FILE`", Default: config.DefaultKeyring(config.DefaultDataDir("dev")), Parse: config.Text(&path),
 	})
-	s.Bind(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := s.Load(cli.Sources(cmd), config.Known()...); err != nil {
-			return err
-		}
+	return cli.Bind(cmd, s, func(_ context.Context, args []string) error {
 		return KeyringFailure(path, run(path, args))
-	}
-	return cmd
+	})
 }
 
 // KeyKeyringFailure adds an exit code and advice to an error about the key ring at path.
@@ -69,7 +65,7 @@ func KeyringFailure(path string, err error) error {
 	return err
 }
 
-func newKeyringCreate(std Stdio) *cobra.Command {
+func newKeyringCreate(std cli.Stdio) *cobra.Command {
 	var alias string
 	s := &config.Settings{}
 	s.Add(config.Setting{Name: "alias", Usage: "alias `NAME` of the key, with or without the alias/ prefix", Default: keyring.DefaultAlias, Parse: config.Text(&alias)})
@@ -115,7 +111,7 @@ func changeKey(path, name string, change func(*keyring.Key)) (id string, err err
 
 const nameKey = "specify one key by its ID or as alias/NAME"
 
-func newKeyringRotate(std Stdio) *cobra.Command {
+func newKeyringRotate(std cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rotate KEY",
 		Short: "Add a new secret to a key",
@@ -137,7 +133,7 @@ remains readable. Copy the file to every node before the next StartStreamEncrypt
 	})
 }
 
-func newKeyringState(std Stdio, to keyring.State) *cobra.Command {
+func newKeyringState(std cli.Stdio, to keyring.State) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "disable KEY",
 		Short: "Disable a key",
@@ -169,10 +165,10 @@ type RingKeyView struct {
 	Rotated string   `json:"rotated"`
 }
 
-func newKeyringList(std Stdio) *cobra.Command {
+func newKeyringList(std cli.Stdio) *cobra.Command {
 	var output string
 	s := &config.Settings{}
-	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&output, "table", "json")})
+	cli.AddOutput(s, &output)
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List the keys, without their secrets",

@@ -3,13 +3,14 @@ package local
 import (
 	"fmt"
 
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/node/recovery"
 )
 
 // listPaused returns what will not run when the node in dir starts. An error is only a warning,
 // because the restore or recovery has already succeeded.
-func listPaused(std Stdio, dir string) []health.Paused {
+func listPaused(std cli.Stdio, dir string) []health.Paused {
 	all, err := recovery.ListPaused(recovery.Config{Dir: dir})
 	if err != nil {
 		fmt.Fprintf(std.Err, "warning: cannot list the paused delivery streams, triggers and SQL applications: %v\n"+
@@ -18,7 +19,7 @@ func listPaused(std Stdio, dir string) []health.Paused {
 	return all
 }
 
-func printPaused(std Stdio, all []health.Paused) {
+func printPaused(std cli.Stdio, all []health.Paused) {
 	if len(all) == 0 {
 		return
 	}

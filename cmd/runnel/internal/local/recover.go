@@ -2,6 +2,7 @@ package local
 
 import (
 	"bufio"
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 )
 
 // ClusterRecover returns "runnel cluster recover".
-func ClusterRecover(std Stdio) *cobra.Command {
+func ClusterRecover(std cli.Stdio) *cobra.Command {
 	r := &recoverCmd{std: std}
 	s := &config.Settings{}
 	s.Add(config.Setting{
@@ -41,7 +42,7 @@ func ClusterRecover(std Stdio) *cobra.Command {
 	} {
 		s.Add(config.Setting{Name: b.name, Usage: b.usage, Default: "off", Bool: true, Parse: config.Switch(b.to)})
 	}
-	s.Add(config.Setting{Name: "output", Usage: "output `FORMAT`: table or json", Default: "table", Parse: config.OneOf(&r.output, "table", "json")})
+	cli.AddOutput(s, &r.output)
 	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Recover from one node after a permanent loss of quorum",
@@ -62,18 +63,13 @@ command lists them. Resume them with "runnel cluster resume".`,
   runnel cluster recover --data-dir /var/lib/runnel --unsafe   # recover`,
 		Args: cobra.NoArgs,
 	}
-	s.Bind(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := s.Load(cli.Sources(cmd), config.Known()...); err != nil {
-			return err
-		}
+	return cli.Bind(cmd, s, func(_ context.Context, _ []string) error {
 		return r.run()
-	}
-	return cmd
+	})
 }
 
 type recoverCmd struct {
-	std         Stdio
+	std         cli.Stdio
 	dir, output string
 	survivors   []string
 	unsafe, yes bool

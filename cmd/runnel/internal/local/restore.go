@@ -21,7 +21,7 @@ import (
 )
 
 // Restore returns "runnel restore".
-func Restore(std Stdio) *cobra.Command {
+func Restore(std cli.Stdio) *cobra.Command {
 	var id, dir, tierTo string
 	s := &config.Settings{}
 	addID(s, &id)
@@ -62,7 +62,7 @@ DIRECTORY/delivery with "cp -a", or name it with --delivery-to.`,
 	})
 }
 
-func restoreTo(ctx context.Context, std Stdio, from backup.Place, id, dir, tierTo string) error {
+func restoreTo(ctx context.Context, std cli.Stdio, from backup.Place, id, dir, tierTo string) error {
 	m, err := backup.Load(ctx, from, id)
 	if err != nil {
 		return err

@@ -1,0 +1,153 @@
+// Package querycmd holds the commands that run batch queries and save them as charts.
+package querycmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/sqltext"
+	"github.com/runnel-io/runnel/internal/lib/sqltoken"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+)
+
+var queries = remote.Resource{
+	NoHint:   remote.FixedLimits,
+	ListHint: "SHOW DATABASES and SHOW TABLES list the catalog. To query a stream, name it with --stream.",
+}
+
+// queryFlags are the flags that "query" and "chart save" share.
+type queryFlags struct {
+	*remote.Remote
+	file, database, workgroup, stream string
+}
+
+func (q *queryFlags) add(cmd *cobra.Command) {
+	cmd.Flags().StringVarP(&q.file, "file", "f", "", "read the SQL from `FILE`, or from standard input for -")
+	cmd.Flags().StringVarP(&q.database, "database", "d", "", "`DATABASE` for table names without one (default: default)")
+	cmd.Flags().StringVar(&q.workgroup, "workgroup", "", "`NAME` of the Athena workgroup (default: primary)")
+	cmd.Flags().StringVar(&q.stream, "stream", "", "make the records of `STREAM` available as a table with the same name")
+}
+
+// statements returns the statements in the one argument, or in --file.
+func (q *queryFlags) statements(args []string) (statements []string, err error) {
+	if len(args) > 1 || (len(args) == 1) == (q.file != "") {
+		return nil, cli.Usage("specify the SQL either in quotes, as in 'SELECT * FROM orders', or with --file")
+	}
+	script := strings.Join(args, "")
+	if q.file != "" {
+		if script, err = feed.ReadText(q.In, q.file); err != nil {
+			return nil, err
+		}
+	}
+	if statements = sqltoken.Split(script); len(statements) == 0 {
+		return nil, cli.Usage("the SQL contains no statement")
+	}
+	return statements, cli.CheckUTF8(script, q.database, q.workgroup, q.stream)
+}
+
+type batchQuery struct {
+	queryFlags
+	from, to   string
+	parameters []string
+}
+
+// Query returns "runnel query".
+func Query(std cli.Stdio) *cobra.Command {
+	q := &batchQuery{queryFlags: queryFlags{Remote: remote.New(std, queries, "table", "json", "csv", sqltext.SafeCSV)}}
+	cmd := &cobra.Command{
+		Use: "query [SQL]", Short: "Query tables in buckets, or a time range of a stream", GroupID: "use",
+		Long: `Run SQL on the tables of the catalog, as the Athena API does, and print the result. The node needs DuckDB.
+Statements that are separated by semicolons run in order, until one fails.
+
+With --stream, the stream's JSON records form a table. The query can also name the columns "$arrival_time",
+"$partition_key", "$shard_id", "$sequence_number" and "$data". For a query that keeps running, use "runnel sql".
+
+--output json prints one object per line. --output safe-csv is CSV for a spreadsheet: a cell that would be a formula
+gets a leading apostrophe.`,
+		Example: `  runnel query 'SELECT item, sum(price) FROM shop.orders GROUP BY item'
+  runnel query --database shop --file tables.sql
+  runnel query --output csv --parameter 100 'SELECT * FROM shop.orders WHERE price > ?' > large.csv
+  runnel query --stream orders --from 2h --to 1h 'SELECT item, count(*) FROM orders GROUP BY item'`,
+	}
+	q.add(cmd)
+	cmd.Flags().StringVar(&q.from, "from", "", "first arrival `TIME` for --stream: a date or time (ISO 8601, UTC unless it has a zone), or a duration ago (10m, 2d) (default: the oldest record)")
+	cmd.Flags().StringVar(&q.to, "to", "", "arrival `TIME` before which the records of --stream end, written like --from (default: now)")
+	cmd.Flags().StringArrayVar(&q.parameters, "parameter", nil, "`VALUE` for the next ? in the statement: an SQL constant, or else text; can be repeated")
+	return q.Bind(cmd, q.run)
+}
+
+func (q *batchQuery) streamRange() (r *runnelv1.QueryStreamRange, err error) {
+	if q.stream == "" {
+		if q.from != "" || q.to != "" {
+			err = cli.Usage("--from and --to need --stream; filter a table with WHERE")
+		}
+		return nil, err
+	}
+	now := time.Now()
+	parse := func(flag, text, openEnd string) int64 {
+		if text == "" || strings.EqualFold(text, openEnd) {
+			return 0
+		}
+		at, ok := remote.ParseTime(text, now)
+		if !ok {
+			err = cli.Usage("%s: invalid time %q; use a time like 2026-11-26T08:00:00Z, or a duration like 10m", flag, text)
+		}
+		return max(at.UnixMilli(), 1) // 0 would leave the end open
+	}
+	r = &runnelv1.QueryStreamRange{Name: q.stream, FromMs: parse("--from", q.from, "horizon"), ToMs: parse("--to", q.to, "now")}
+	return r, err
+}
+
+func (q *batchQuery) run(ctx context.Context, c *client.Client, args []string) error {
+	statements, err := q.statements(args)
+	records, rangeErr := q.streamRange()
+	if err = cmp.Or(err, rangeErr, cli.CheckUTF8(q.parameters...)); err != nil {
+		return err
+	}
+	if len(statements) > 1 && len(q.parameters) > 0 {
+		return cli.Usage("--parameter needs a single statement, not %d", len(statements))
+	}
+	for i, sql := range statements {
+		err := q.runOne(ctx, c, &runnelv1.RunQueryRequest{
+			Region: q.Region, Sql: sql, Database: q.database, Workgroup: q.workgroup, Parameters: q.parameters, Stream: records,
+		})
+		if err != nil && len(statements) > 1 {
+			err = fmt.Errorf("statement %d of %d: %w", i+1, len(statements), err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (q *batchQuery) runOne(ctx context.Context, c *client.Client, req *runnelv1.RunQueryRequest) error {
+	result, err := c.Queries().RunQuery(ctx, req)
+	if err != nil {
+		return err
+	}
+	s, err := sqltext.PrintResult(q.Out, q.Config.Output, result.Recv)
+	if err != nil || !cli.Terminal(q.Err) {
+		return err
+	}
+	summary := "done"
+	if s.GetRows() > 0 {
+		summary = cli.Plural(s.GetRows(), "row")
+	} else if s.GetWrittenRows() > 0 {
+		summary = cli.Plural(s.GetWrittenRows(), "row") + " written"
+	}
+	if summary += " in " + cli.Took(time.Duration(s.GetElapsedMs())*time.Millisecond); s.GetScannedBytes() > 0 {
+		summary += ", " + cli.Size(int64(s.GetScannedBytes())) + " scanned"
+	}
+	fmt.Fprintln(q.Err, "--", summary)
+	return nil
+}

@@ -1,0 +1,180 @@
+package streamcmd
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
+	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/stream"
+)
+
+type tail struct {
+	*remote.Remote
+	from     string
+	shard    string
+	noFollow bool
+	limit    int
+	consumer string
+	maxStale time.Duration
+}
+
+// Tail returns "runnel tail".
+func Tail(std cli.Stdio) *cobra.Command {
+	t := &tail{Remote: remote.New(std, remote.Stream, "raw", "json")}
+	s := t.Settings
+	s.Add(config.Setting{
+		Name: "from", Usage: "`PLACE` to start from: horizon, latest, a date or time (ISO 8601, UTC unless it has a zone), a duration ago (10m, 2d), or a sequence number, which also selects its shard (default: latest, or horizon with --no-follow)",
+		Parse: cli.AnyText(&t.from),
+	})
+	s.Add(config.Setting{Name: "shard", Usage: "read only the shard with this `ID` and its descendants", Parse: shardID(&t.shard)})
+	s.AddSwitch("no-follow", "exit after printing the records stored so far", &t.noFollow)
+	s.Add(config.Setting{Name: "limit", Usage: "exit after this many `RECORDS`; 0 means no limit", Default: "0", Parse: config.Int(&t.limit, 0, 1<<31-1)})
+	s.Add(config.Setting{Name: "consumer", Usage: "read with enhanced fan-out as the registered consumer `NAME`, at 2 MiB/s per shard; takes over a subscription that is at least 5s old", Parse: cli.AnyText(&t.consumer)})
+	s.Add(config.Setting{
+		Name: "max-stale", Usage: "allow reads from followers that are at most `DURATION` behind, e.g. 5s; 0 reads from leaders only",
+		Default: "0s", Parse: config.Duration(&t.maxStale, 0, time.Hour),
+	})
+	cmd := &cobra.Command{
+		Use:     "tail STREAM",
+		Short:   "Print the records of a stream as they arrive",
+		GroupID: "use",
+		Long: `Print the records of a stream. Shards are interleaved, and each shard's records are in order. After a reshard, a
+child shard is read once its parents are finished.
+
+--output raw prints each record's data and a line feed. --output json prints one object per line, with the data as
+text in "data", or as base64 in "dataBase64" if it is not UTF-8.`,
+		Example: `  runnel tail orders
+  runnel tail orders --from horizon --no-follow > orders.txt
+  runnel tail orders --from 2026-11-26T08:00:00Z --output json | jq .partitionKey
+  runnel tail orders --from 10m --shard shardId-000000000003`,
+		Args: remote.StreamName,
+	}
+	return t.Bind(cmd, t.run)
+}
+
+func shardID(p *string) func(string) error {
+	return func(text string) error {
+		if text == "" {
+			return nil
+		}
+		n, err := stream.ParseShardName(text)
+		if err != nil {
+			return fmt.Errorf("%q is not a shard id like shardId-000000000003", text)
+		}
+		*p = stream.ShardName(n)
+		return nil
+	}
+}
+
+func (t *tail) run(ctx context.Context, c *client.Client, args []string) error {
+	from, err := t.place(time.Now())
+	if err != nil {
+		return err
+	}
+	var opts []client.SubscribeOption
+	if t.shard != "" {
+		opts = append(opts, client.WithShards(t.shard))
+	}
+	if t.noFollow {
+		opts = append(opts, client.UntilCaughtUp())
+	}
+	if t.consumer != "" {
+		opts = append(opts, client.AsConsumer(t.consumer))
+	}
+	if t.maxStale > 0 {
+		opts = append(opts, client.FromReplicas(t.maxStale))
+	}
+	f, err := c.Follow(ctx, args[0], from, opts...)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	w := bufio.NewWriterSize(t.Out, 256<<10)
+	err = t.show(ctx, f, w)
+	if ferr := w.Flush(); err == nil {
+		err = ferr
+	}
+	return cli.QuietInterrupt(ctx, err)
+}
+
+// place is where --from says to begin. A sequence number says its shard too.
+func (t *tail) place(now time.Time) (client.From, error) {
+	text := t.from
+	if text == "" {
+		text = "latest"
+		if t.noFollow {
+			text = "horizon"
+		}
+	}
+	from, shard, err := remote.ParsePlace("--from", text, now)
+	if err != nil || shard == "" {
+		return from, err
+	}
+	if t.shard != "" && t.shard != shard {
+		return client.From{}, cli.Usage("--from: the sequence number belongs to %s, but --shard is %s", shard, t.shard)
+	}
+	t.shard = shard
+	return from, nil
+}
+
+func (t *tail) show(ctx context.Context, f *client.Follower, w *bufio.Writer) error {
+	shown := 0
+	for {
+		b, err := f.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		for r := range b.Records() {
+			if err := t.record(w, b.Shard, r); err != nil {
+				return err
+			}
+			if shown++; shown == t.limit {
+				return nil
+			}
+		}
+		if err := w.Flush(); err != nil {
+			return err
+		}
+		if b.Ended {
+			t.ended(b)
+		}
+	}
+}
+
+// ended tells a person at a terminal why a shard's records stop.
+func (t *tail) ended(b *client.Batch) {
+	if !cli.Terminal(t.Err) {
+		return
+	}
+	var ids []string
+	for _, c := range b.Children {
+		ids = append(ids, c.ID)
+	}
+	fmt.Fprintf(t.Err, "-- %s is closed; continuing with %s\n", b.Shard, strings.Join(ids, " and "))
+}
+
+func (t *tail) record(w *bufio.Writer, shard string, r client.StoredRecord) error {
+	if !t.JSON() {
+		if _, err := w.Write(r.Data); err != nil {
+			return err
+		}
+		return w.WriteByte('\n')
+	}
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false)
+	return enc.Encode(remote.ViewOfRecord(shard, r))
+}
