@@ -183,7 +183,7 @@ func TestFileLength(t *testing.T) {
 				}
 				return nil
 			}
-			if !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, ".pb.go") {
+			if !strings.HasSuffix(file, ".go") || isGenerated(file) {
 				return nil
 			}
 			if n := lines(t, file); n > 600 {

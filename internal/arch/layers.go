@@ -24,6 +24,7 @@ var layers = [][]string{
 	{"broker/metadata"},
 	{"raftlog"},
 	{"storage", "internal/domain/envelope"},
+	{"internal/domain/principal"},
 	{"auth", "keyring", "proto"},
 	{"internal"},
 	{"stream", "api/awsapi/shape"},
@@ -36,6 +37,7 @@ var misplaced = map[string]string{
 	"internal/testkit/clustertest": "the tests of several folders share it, and outside internal/ its names would be frozen",
 	"internal/testkit/simcluster":  "it runs whole brokers for the simulations of several folders, and outside internal/ its names would be frozen",
 	"internal/domain/envelope":     "kv and the services share it, it needs keyring, and outside internal/ its names would be frozen",
+	"internal/domain/principal":    "api and the services share it, it needs auth, and outside internal/ its names would be frozen",
 	"broker/metadata":              "the metadata group also holds the topology, which cluster needs, and its import path is released",
 	"broker/placement":             "it also places replicas and leaders for cluster, and its import path is released",
 }

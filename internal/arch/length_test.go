@@ -3,6 +3,7 @@ package arch
 import (
 	"bytes"
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -13,4 +14,8 @@ func lines(t *testing.T, file string) int {
 		t.Fatal(err)
 	}
 	return bytes.Count(b, []byte("\n"))
+}
+
+func isGenerated(file string) bool {
+	return strings.HasSuffix(file, ".pb.go") || strings.HasSuffix(file, "_gen.go")
 }

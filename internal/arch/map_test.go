@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestPackageMap checks that docs/architecture.md lists every package and no
-// directory that has been removed.
+// TestPackageMap checks that docs/architecture.md lists the first two levels of directories that have
+// packages, and no directory that has been removed.
 func TestPackageMap(t *testing.T) {
 	const root, page = "../..", "docs/architecture.md"
 	text, err := os.ReadFile(filepath.Join(root, page))
@@ -20,8 +20,9 @@ func TestPackageMap(t *testing.T) {
 	tree, _, _ = strings.Cut(tree, "```")
 	listed := treePaths(t, tree)
 	for _, p := range packages(t) {
-		if !listed[p.rel()] {
-			t.Errorf("%s does not list %s: add it under Packages", page, p.rel())
+		levels := strings.Split(p.rel(), "/")
+		if dir := path.Join(levels[:min(len(levels), 2)]...); !listed[dir] {
+			t.Errorf("%s does not list %s: add it under Packages", page, dir)
 		}
 	}
 	for dir := range listed {

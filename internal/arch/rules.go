@@ -4,6 +4,7 @@
 package arch
 
 import (
+	"slices"
 	"strings"
 )
 
@@ -58,7 +59,45 @@ var stateMachines = map[string][]string{
 	"service/sqlsvc/internal/operator":  nil,
 }
 
+// metadataUsers are the service packages that may import broker/metadata. The list may only shrink.
+var metadataUsers = []string{
+	"service/browsesvc", "service/catalogsvc", "service/deliverysvc",
+	"service/functionsvc/internal/mapping", "service/functionsvc/internal/poller", "service/metricsvc",
+	"service/queuesvc/internal/control", "service/queuesvc/internal/dispatch", "service/queuesvc/internal/feed",
+	"service/sqlsvc/internal/control", "service/sqlsvc/internal/runner", "service/sqlsvc/internal/source",
+	"service/tablesvc/internal/store", "service/trafficsvc",
+}
+
 var rules = []rule{
+	{
+		name:    "libraries know no Runnel",
+		why:     "internal/lib holds small libraries; code that needs more belongs in internal/domain",
+		applies: func(p string) bool { return under(p, "internal/lib") },
+		allows: func(imp string) bool {
+			o, mine := ours(imp)
+			return !mine || under(o, "internal/lib")
+		},
+		planted: planted{"internal/lib/retry", self + "stream"},
+	},
+	{
+		name: "test kits are for tests",
+		why:  "the product must not link what only tests and benchmarks need",
+		applies: func(p string) bool {
+			return !under(p, "internal/testkit", "test", "bench/onenode", "bench/internal", "broker/internal/testnode",
+				"client/clienttest", "delivery/deliverytest", "node/testcluster")
+		},
+		allows:  func(imp string) bool { return !strings.HasPrefix(imp, self+"internal/testkit/") },
+		planted: planted{"node", self + "internal/testkit/testenv"},
+	},
+	{
+		name: "new services keep out of the metadata",
+		why:  "every node holds all metadata in memory, and streams depend on it; use service/internal/resource",
+		applies: func(p string) bool {
+			return under(p, "service") && !under(p, "service/internal") && !slices.Contains(metadataUsers, p)
+		},
+		allows:  func(imp string) bool { return imp != self+"broker/metadata" },
+		planted: planted{"service/logsvc", self + "broker/metadata"},
+	},
 	{
 		name:    "pure packages",
 		inTests: true,

@@ -3,7 +3,6 @@ package arch
 import (
 	"maps"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
@@ -30,7 +29,7 @@ func TestPackageSize(t *testing.T) {
 	for _, p := range packages(t) {
 		size, limit := 0, maxPackageLines
 		for _, name := range p.GoFiles {
-			if !strings.HasSuffix(name, ".pb.go") {
+			if !isGenerated(name) {
 				size += lines(t, filepath.Join(p.Dir, name))
 			}
 		}
