@@ -1,18 +1,65 @@
 // Package client is the Go client for Runnel. It manages streams and writes, reads and subscribes
 // to records over gRPC.
 //
-// With an empty address, the client connects to a local `runnel dev`:
+// With an empty address, [New] connects to a local `runnel dev`. A [Client] is safe for concurrent use;
+// share one. Most programs do some of the following five things, and each has a runnable example below.
+//
+// # Create a stream and put records
+//
+// [Client.Put] returns once the record is durable. Concurrent calls share requests, and a lone call is
+// sent at once:
 //
 //	c, err := client.New("")
-//	if err != nil { ... }
 //	defer c.Close()
-//	err = c.CreateStream(ctx, "clicks", client.StreamSpec{Shards: 4})
-//	_, err = c.WaitActive(ctx, "clicks")
-//	seq, err := c.Put(ctx, "clicks", client.Record{PartitionKey: "user-7", Data: []byte("hello")})
+//	err = c.CreateStream(ctx, "orders", client.StreamSpec{Shards: 4})
+//	_, err = c.WaitActive(ctx, "orders")
+//	seq, err := c.Put(ctx, "orders", client.Record{PartitionKey: "customer-7", Data: data})
 //
-// A [Client] is safe for concurrent use. Concurrent calls to [Client.Put] are batched into shared
-// requests, so it is efficient to put single records from many goroutines. A lone Put is sent
-// immediately.
+// For a slice of records, use [Client.PutMany]. [Client.PutBatch] and [Client.PutOnce] make a single
+// attempt, and are for programs that do their own retries.
+//
+// # Write at a high rate without duplicates
+//
+// Package [github.com/runnel-io/runnel/client/producer] batches in the background, keeps each key in
+// order and deduplicates its retries:
+//
+//	p, err := producer.New(c, "orders", producer.Config{})
+//	err = p.Put(ctx, record, func(r producer.Result) { ... })
+//	err = p.Close(ctx)
+//
+// # Process a stream with checkpoints
+//
+// Package [github.com/runnel-io/runnel/client/consumer] divides the shards among the processes of a
+// group, and stores their progress:
+//
+//	billing, err := consumer.New(c, "orders", "billing")
+//	err = billing.Run(ctx, func(ctx context.Context, r consumer.Record) error { ... })
+//
+// If records are independent jobs that need no order, use package [github.com/runnel-io/runnel/client/queue].
+//
+// # Follow a stream
+//
+// [Client.Follow] streams all shards without checkpoints, and reads parents before their children after
+// a reshard. [Client.Subscribe] streams one shard. Both reconnect after a transient failure and resume at
+// the next record:
+//
+//	f, err := c.Follow(ctx, "orders", client.Latest())
+//	for {
+//		b, err := f.Next(ctx)
+//		if err != nil { ... }
+//		for r := range b.Records() { ... }
+//	}
+//
+// [AsConsumer] reads as an enhanced fan-out consumer, [FromReplicas] spreads subscriptions across
+// replicas, and [OnExpired] reports records that expired unread.
+//
+// # Test your code
+//
+// Package [github.com/runnel-io/runnel/client/clienttest] runs a real node inside a test, and injects failures:
+//
+//	node := clienttest.Start(t)
+//	node.Create("orders", 2)
+//	c := node.Client()
 //
 // # Errors and retries
 //
@@ -31,27 +78,14 @@
 // go directly to each shard's leader. If it cannot reach a leader, another node forwards the
 // request. See [New] and [WithGivenNodes].
 //
-// # Reading
+// # Delivery streams
 //
-// [Client.Subscribe] streams one shard. [Client.Follow] streams all shards, and reads parents
-// before their children after a reshard. Both reconnect after a transient failure and resume at the
-// next record. [AsConsumer] reads as an enhanced fan-out consumer, and [FromReplicas] spreads
-// subscriptions across replicas. [OnExpired] reports records that expired unread:
-//
-//	f, err := c.Follow(ctx, "clicks", client.Latest(), client.FromReplicas(5*time.Second))
-//	for {
-//		b, err := f.Next(ctx)
-//		if err != nil { ... }
-//		for r := range b.Records() { ... }
-//	}
+// [Client.CreateDelivery] delivers to a bucket with the common settings. [Client.CreateDeliveryTo] takes
+// any destination as Firehose's JSON, and [Client.CreateDeliveryWith] adds tags and encryption to that.
+// [Client.PutDelivery] writes to a delivery stream that has no source stream.
 //
 // # Security and monitoring
 //
 // [WithTLS] encrypts connections. [WithKey] signs calls with an access key; the secret is never
 // sent. [WithHooks] reports calls to your metrics and tracing.
-//
-// # Related packages
-//
-// Package producer adds asynchronous batching and deduplicated retries. Package consumer divides
-// shards among processes and stores checkpoints. Package clienttest runs a node inside your tests.
 package client
