@@ -24,6 +24,7 @@ func TestRegion(t *testing.T) {
 		{"", "stream list --region eu-west-1", "eu-west-1/orders"},
 		{"", "delivery create copy --from orders --to lake --region eu-west-1", ""},
 		{"", "delivery list --region eu-west-1", "eu-west-1/copy"},
+		{"", "delivery assign-bucket shared 222222222222 --region eu-west-1", "bucket shared belongs to account"},
 		{"id int\n", "schema put d.t --region eu-west-1", ""},
 		{"", "schema list --region eu-west-1", "eu-west-1/d.t"},
 		{"", "schema list", "There are no tables"},

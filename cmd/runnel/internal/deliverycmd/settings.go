@@ -87,7 +87,7 @@ func newDeliveryEncrypt(std cli.Stdio) *cobra.Command {
 }
 
 func newDeliveryAssignBucket(std cli.Stdio) *cobra.Command {
-	r := remote.New(std, deliveries)
+	r := remote.New(std, remote.Cluster) // all regions share the bucket names
 	cmd := &cobra.Command{
 		Use: "assign-bucket BUCKET ACCOUNT", Short: "Make an account the owner of a bucket",
 		Long: `Make an account the owner of a bucket. This requires operator access.
