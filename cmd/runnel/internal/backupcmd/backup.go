@@ -17,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/deliverysvc/setup"
 )
@@ -101,15 +102,10 @@ func pace(bytesPerSecond int64) func(ctx context.Context, bytes int) error {
 		if now := time.Now(); next.Before(now) {
 			next = now
 		}
-		wait := time.NewTimer(time.Until(next))
-		defer wait.Stop()
+		wait := time.Until(next)
 		next = next.Add(time.Duration(int64(bytes) * int64(time.Second) / bytesPerSecond))
-		select {
-		case <-wait.C:
-			return nil
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
+		retry.Sleep(ctx, wait)
+		return context.Cause(ctx)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -117,9 +118,7 @@ func (r *clusterCmd) follow(ctx context.Context, c *client.Client, what string, 
 		case err != nil && ctx.Err() == nil:
 			left = err.Error()
 		}
-		select {
-		case <-time.After(followEvery):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, followEvery) {
 			if parent.Err() != nil {
 				return s, context.Cause(parent)
 			}

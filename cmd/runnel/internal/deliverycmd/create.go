@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/delivery/pack"
 	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -98,11 +99,8 @@ func runs(ctx context.Context, r *remote.Remote, c *client.Client, name string) 
 	for {
 		d, err := c.DescribeDelivery(ctx, name)
 		if err == nil && r.Wait && d.Status == client.StatusCreating || stream.CodeOf(err) == stream.CodeLimitExceeded {
-			select {
-			case <-time.After(300 * time.Millisecond):
+			if err = retry.Wait(ctx, 300*time.Millisecond); err == nil {
 				continue
-			case <-ctx.Done():
-				err = ctx.Err()
 			}
 		}
 		return d, r.TimedOut(ctx, err, name)

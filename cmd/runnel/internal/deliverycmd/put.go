@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -129,9 +130,7 @@ func putAll(ctx context.Context, r *remote.Remote, c *client.Client, name string
 		if err == nil {
 			records = left
 		}
-		select {
-		case <-time.After(200 * time.Millisecond):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, 200*time.Millisecond) {
 			return context.Cause(ctx)
 		}
 	}

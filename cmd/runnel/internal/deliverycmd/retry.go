@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -56,10 +57,7 @@ func retryAll(ctx context.Context, r *remote.Remote, c *client.Client, name stri
 		o, err := c.RetryDelivery(ctx, name, which)
 		if err != nil && stream.CodeOf(err).Retryable() && tries < triesOfObject && ctx.Err() == nil {
 			tries++
-			select {
-			case <-time.After(time.Second):
-			case <-ctx.Done():
-			}
+			retry.Sleep(ctx, time.Second)
 			continue
 		}
 		if err != nil {

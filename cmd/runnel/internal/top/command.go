@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 // topCmd is what `runnel top` can be told.
@@ -81,9 +82,7 @@ func (t *topCmd) print(ctx context.Context, take func(context.Context) (Look, er
 	if err != nil {
 		return err
 	}
-	select {
-	case <-time.After(t.every):
-	case <-ctx.Done():
+	if !retry.Sleep(ctx, t.every) {
 		return context.Cause(ctx)
 	}
 	now, err := take(ctx)

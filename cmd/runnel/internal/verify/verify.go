@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -68,9 +69,7 @@ func (c Command) follow(ctx context.Context) (reports, error) {
 		default:
 			bar.Describe("reconnecting")
 		}
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, pollInterval) {
 			return nil, context.Cause(ctx)
 		}
 	}
