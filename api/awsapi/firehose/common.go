@@ -51,15 +51,11 @@ func commonMembers(update bool, mostMiB, mostSec int64, modes ...string) []shape
 
 // applyCommon changes to what the common members say. all is the backup mode for all records.
 func applyCommon(d *definition.Definition, to *definition.Common, r shape.Struct, all string) error {
-	if r.Has("RoleARN") {
-		to.Role = r.Text("RoleARN")
-	}
+	shapes.ReadText(r, "RoleARN", &to.Role)
 	if err := applyHints(&to.BufferMiB, &to.BufferSec, r); err != nil {
 		return err
 	}
-	if r.Has("RetryOptions") {
-		to.RetrySec = int(r.Inner("RetryOptions").Int("DurationInSeconds", int64(to.RetrySec)))
-	}
+	to.RetrySec = int(r.Inner("RetryOptions").Int("DurationInSeconds", int64(to.RetrySec)))
 	applyLogging(&to.Logging, r)
 	applyProcessing(d, r)
 	if r.Has("S3BackupMode") {

@@ -169,18 +169,14 @@ func applyOutput(to *convert.Output, r shape.Struct) error {
 		Format: convert.Parquet, Compression: "SNAPPY", V2: p.Text("WriterVersion") == "V2",
 		BlockBytes: int(p.Int("BlockSizeBytes", 256<<20)), PageBytes: int(p.Int("PageSizeBytes", 1<<20)),
 	}
-	if p.Has("Compression") {
-		to.Compression = p.Text("Compression")
-	}
+	shapes.ReadText(p, "Compression", &to.Compression)
 	keep(to, p, "EnableDictionaryCompression", "MaxPaddingBytes")
 	return nil
 }
 
 func applyORC(to *convert.Output, r shape.Struct) {
 	*to = convert.Output{Format: convert.ORC, Compression: "SNAPPY", BlockBytes: int(r.Int("StripeSizeBytes", 64<<20))}
-	if r.Has("Compression") {
-		to.Compression = r.Text("Compression")
-	}
+	shapes.ReadText(r, "Compression", &to.Compression)
 	to.Old = r.Text("FormatVersion") == oldORC
 	keep(to, r, "BlockSizeBytes", "RowIndexStride", "EnablePadding", "PaddingTolerance", "DictionaryKeyThreshold", "FormatVersion", "BloomFilterFalsePositiveProbability")
 }

@@ -16,7 +16,7 @@ func (s service) delete() awsapi.Operation {
 		Errors:   []string{awsapi.CodeResourceInUse, awsapi.CodeResourceNotFound, awsapi.CodeValidation},
 		Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			return nothing(s.broker.DeleteDelivery(ctx, s.name(r)))
+			return shapes.Empty(s.broker.DeleteDelivery(ctx, s.name(r)))
 		},
 	}
 }

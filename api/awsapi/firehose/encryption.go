@@ -58,7 +58,7 @@ func (s service) startEncryption() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			return nothing(s.broker.StartEncryption(ctx, source.Name, key))
+			return shapes.Empty(s.broker.StartEncryption(ctx, source.Name, key))
 		},
 	}
 }
@@ -71,9 +71,9 @@ func (s service) stopEncryption() awsapi.Operation {
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			source, err := s.ownSource(ctx, r)
 			if err != nil || source.KeyID == "" {
-				return nothing(err)
+				return shapes.Empty(err)
 			}
-			return nothing(s.broker.StopEncryption(ctx, source.Name, source.KeyID))
+			return shapes.Empty(s.broker.StopEncryption(ctx, source.Name, source.KeyID))
 		},
 	}
 }

@@ -46,9 +46,7 @@ func applyIceberg(d *definition.Definition, r shape.Struct) error {
 	if c := r.Inner("CatalogConfiguration"); r.Has("CatalogConfiguration") {
 		to.Catalog, to.Warehouse = c.Text("CatalogARN"), c.Text("WarehouseLocation")
 	}
-	if r.Has("AppendOnly") {
-		to.AppendOnly = r.Bool("AppendOnly")
-	}
+	shapes.ReadBool(r, "AppendOnly", &to.AppendOnly)
 	if r.Has("DestinationTableConfigurationList") {
 		to.Tables = nil
 		for _, t := range r.List("DestinationTableConfigurationList") {

@@ -34,25 +34,18 @@ func applyKafka(d *definition.Definition, r shape.Struct) error {
 	if r.Has("BootstrapServers") {
 		to.Servers = strings.Split(strings.ReplaceAll(r.Text("BootstrapServers"), " ", ""), ",")
 	}
-	if r.Has("TLS") {
-		to.TLS = r.Bool("TLS")
-	}
+	shapes.ReadBool(r, "TLS", &to.TLS)
 	newServer := slices.ContainsFunc(to.Servers, func(s string) bool { return !slices.Contains(old.Servers, s) })
 	if r.Has("Password") {
 		to.Password = definition.Secret(r.Text("Password"))
 	} else if to.Password != "" && (newServer || old.TLS && !to.TLS) {
 		return awsapi.InvalidArgument("Password must be provided again when BootstrapServers names another server or TLS is turned off.")
 	}
-	applyTexts(r, map[string]*string{"TopicName": &to.Topic, "CompressionType": &to.Compression, "SASLMechanism": &to.Mechanism, "Username": &to.User})
+	shapes.ReadText(r, "TopicName", &to.Topic)
+	shapes.ReadText(r, "CompressionType", &to.Compression)
+	shapes.ReadText(r, "SASLMechanism", &to.Mechanism)
+	shapes.ReadText(r, "Username", &to.User)
 	return applyCommon(d, &to.Common, r, allData)
-}
-
-func applyTexts(r shape.Struct, members map[string]*string) {
-	for name, at := range members {
-		if r.Has(name) {
-			*at = r.Text(name)
-		}
-	}
 }
 
 // describeTexts writes members that are not empty: names and values in turn.
@@ -87,10 +80,10 @@ func applyStream(d *definition.Definition, r shape.Struct) error {
 		d.Stream = &definition.Stream{Common: definition.Common{BufferMiB: 1, BufferSec: 1, RetrySec: 300}}
 	}
 	to, old := d.Stream, *d.Stream
-	if r.Has("TLS") {
-		to.TLS = r.Bool("TLS")
-	}
-	applyTexts(r, map[string]*string{"Endpoint": &to.Endpoint, "StreamName": &to.Name, "AccessKeyId": &to.KeyID})
+	shapes.ReadBool(r, "TLS", &to.TLS)
+	shapes.ReadText(r, "Endpoint", &to.Endpoint)
+	shapes.ReadText(r, "StreamName", &to.Name)
+	shapes.ReadText(r, "AccessKeyId", &to.KeyID)
 	if r.Has("SecretAccessKey") {
 		to.Key = definition.Secret(r.Text("SecretAccessKey"))
 	} else if to.Key != "" && (to.Endpoint != old.Endpoint || old.TLS && !to.TLS) { // a server can replay the signatures that it gets

@@ -52,20 +52,14 @@ func applyRedshift(d *definition.Definition, r shape.Struct) error {
 	if r.Has("ClusterJDBCURL") && r.Text("ClusterJDBCURL") != to.URL {
 		to.Password = "" // it is not for whoever is there
 	}
-	for name, at := range map[string]*string{"RoleARN": &to.Role, "ClusterJDBCURL": &to.URL, "Username": &to.User} {
-		if r.Has(name) {
-			*at = r.Text(name)
-		}
-	}
-	if r.Has("Password") {
-		to.Password = definition.Secret(r.Text("Password"))
-	}
+	shapes.ReadText(r, "RoleARN", &to.Role)
+	shapes.ReadText(r, "ClusterJDBCURL", &to.URL)
+	shapes.ReadText(r, "Username", &to.User)
+	shapes.ReadText(r, "Password", &to.Password)
 	if c := r.Inner("CopyCommand"); r.Has("CopyCommand") {
 		to.Table, to.Columns, to.Options = c.Text("DataTableName"), c.Text("DataTableColumns"), c.Text("CopyOptions")
 	}
-	if r.Has("RetryOptions") {
-		to.RetrySec = int(r.Inner("RetryOptions").Int("DurationInSeconds", int64(to.RetrySec)))
-	}
+	to.RetrySec = int(r.Inner("RetryOptions").Int("DurationInSeconds", int64(to.RetrySec)))
 	for _, name := range []string{"S3Configuration", "S3Update"} {
 		if r.Shape.Index([]byte(name)) >= 0 && r.Has(name) {
 			if err := applyBucket(to.Bucket, r.Inner(name)); err != nil {
@@ -97,13 +91,6 @@ func describeRedshift(o shape.Out, d *definition.Definition) {
 	o.Struct("RetryOptions", func(o shape.Out) { o.Int("DurationInSeconds", int64(to.RetrySec)) })
 	o.Struct("S3DestinationDescription", func(o shape.Out) { describeBucket(o, to.Bucket) })
 	describeProcessing(o, d)
-	mode := disabled
-	if d.BackupAll {
-		mode = enabled
-	}
-	o.Text("S3BackupMode", mode)
-	if d.Backup != nil {
-		o.Struct("S3BackupDescription", func(o shape.Out) { describeBucket(o, d.Backup) })
-	}
+	describeBackup(o, d)
 	describeLogging(o, &to.Logging)
 }

@@ -42,25 +42,18 @@ func applyBucket(to *definition.S3, r shape.Struct) error {
 	if r.Has("BucketARN") {
 		_, to.Bucket, _ = strings.Cut(r.Text("BucketARN"), ":::")
 	}
-	for name, at := range map[string]*string{"RoleARN": &to.Role, "Prefix": &to.Prefix, "ErrorOutputPrefix": &to.ErrorPrefix} {
-		if r.Has(name) {
-			*at = r.Text(name)
-		}
-	}
+	shapes.ReadText(r, "RoleARN", &to.Role)
+	shapes.ReadText(r, "Prefix", &to.Prefix)
+	shapes.ReadText(r, "ErrorOutputPrefix", &to.ErrorPrefix)
 	if err := applyHints(&to.BufferMiB, &to.BufferSec, r); err != nil {
 		return err
 	}
-	if r.Has("CompressionFormat") {
-		to.Compression = pack.Format(r.Text("CompressionFormat"))
-	}
+	shapes.ReadText(r, "CompressionFormat", &to.Compression)
 	if e := r.Inner("EncryptionConfiguration"); r.Has("EncryptionConfiguration") {
 		if e.Has("NoEncryptionConfig") && e.Has("KMSEncryptionConfig") {
 			return awsapi.InvalidArgument("Exactly one of NoEncryptionConfig and KMSEncryptionConfig can be specified.")
 		}
-		to.KMSKey = ""
-		if e.Has("KMSEncryptionConfig") {
-			to.KMSKey = e.Inner("KMSEncryptionConfig").Text("AWSKMSKeyARN")
-		}
+		to.KMSKey = e.Inner("KMSEncryptionConfig").Text("AWSKMSKeyARN")
 	}
 	applyLogging(&to.Logging, r)
 	return nil
@@ -79,12 +72,8 @@ func applyExtended(d *definition.Definition, r shape.Struct) error {
 	if err := applyPartitions(d.S3, r, made); err != nil {
 		return err
 	}
-	if r.Has("FileExtension") {
-		d.S3.Extension = r.Text("FileExtension")
-	}
-	if r.Has("CustomTimeZone") {
-		d.S3.TimeZone = r.Text("CustomTimeZone")
-	}
+	shapes.ReadText(r, "FileExtension", &d.S3.Extension)
+	shapes.ReadText(r, "CustomTimeZone", &d.S3.TimeZone)
 	if err := applyConversion(d.S3, r); err != nil {
 		return err
 	}
@@ -143,14 +132,7 @@ func describeBucket(o shape.Out, b *definition.S3) {
 func describeExtended(o shape.Out, d *definition.Definition) {
 	describeBucket(o, d.S3)
 	describeProcessing(o, d)
-	mode := disabled
-	if d.BackupAll {
-		mode = enabled
-	}
-	o.Text("S3BackupMode", mode)
-	if d.Backup != nil {
-		o.Struct("S3BackupDescription", func(o shape.Out) { describeBucket(o, d.Backup) })
-	}
+	describeBackup(o, d)
 	describeConversion(o, d.S3)
 	if p := cmp.Or(d.S3.Partitions, d.S3.Disabled.Partitions); p != nil {
 		o.Struct("DynamicPartitioningConfiguration", func(o shape.Out) {
@@ -160,4 +142,16 @@ func describeExtended(o shape.Out, d *definition.Definition) {
 	}
 	shapes.WriteText(o, "FileExtension", d.S3.Extension)
 	shapes.WriteText(o, "CustomTimeZone", d.S3.TimeZone)
+}
+
+// describeBackup writes the optional backup of a destination that has a bucket of its own.
+func describeBackup(o shape.Out, d *definition.Definition) {
+	mode := disabled
+	if d.BackupAll {
+		mode = enabled
+	}
+	o.Text("S3BackupMode", mode)
+	if d.Backup != nil {
+		o.Struct("S3BackupDescription", func(o shape.Out) { describeBucket(o, d.Backup) })
+	}
 }

@@ -86,9 +86,7 @@ func applySearch(service string, d *definition.Definition, r shape.Struct) error
 	if err := applyServer(d.Search, r, endpointOf(service)); err != nil {
 		return err
 	}
-	if r.Has("IndexName") {
-		d.Search.Index = r.Text("IndexName")
-	}
+	shapes.ReadText(r, "IndexName", &d.Search.Index)
 	return applyCommon(d, &d.Search.Common, r, allDocuments)
 }
 
@@ -98,9 +96,7 @@ func applyServer(to *definition.Search, r shape.Struct, endpoint string) error {
 	if r.Has("Username") {
 		to.User, to.Password = r.Text("Username"), ""
 	}
-	if r.Has("Password") {
-		to.Password = definition.Secret(r.Text("Password"))
-	}
+	shapes.ReadText(r, "Password", &to.Password)
 	if !r.Has(endpoint) {
 		if to.URL == "" {
 			return awsapi.InvalidArgument(endpoint + " must be provided.")
@@ -130,9 +126,7 @@ func applyDomain(to *definition.Search, r shape.Struct) error {
 	if r.Has("DomainARN") {
 		return awsapi.InvalidArgument("DomainARN is not available on this server, which cannot look up domains. Provide the domain's URL as ClusterEndpoint instead.")
 	}
-	if r.Has("TypeName") {
-		to.Type = r.Text("TypeName")
-	}
+	shapes.ReadText(r, "TypeName", &to.Type)
 	if r.Has("IndexRotationPeriod") {
 		to.Rotation = r.Text("IndexRotationPeriod")
 		if to.Rotation == noRotation {

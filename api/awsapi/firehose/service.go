@@ -142,13 +142,6 @@ func (s service) resource(r *awsapi.Request) (string, error) {
 	return s.home.DeliveryARN(s.name(r)), nil
 }
 
-func nothing(err error) (shape.Reply, error) {
-	if err != nil {
-		return nil, err
-	}
-	return func(shape.Out) {}, nil
-}
-
 // encode checks a definition and writes it down.
 func (s service) encode(r *awsapi.Request, d *definition.Definition) ([]byte, error) {
 	if err := d.Check(r.Text("DeliveryStreamName")); err != nil {

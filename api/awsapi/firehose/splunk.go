@@ -44,9 +44,7 @@ func applySplunk(d *definition.Definition, r shape.Struct) error {
 	if r.Has("HECEndpointType") {
 		to.Events = r.Text("HECEndpointType") == eventsOnly
 	}
-	if r.Has("HECToken") {
-		to.Token = definition.Secret(r.Text("HECToken"))
-	}
+	shapes.ReadText(r, "HECToken", &to.Token)
 	to.AckSec = int(r.Int("HECAcknowledgmentTimeoutInSeconds", int64(to.AckSec)))
 	return applyCommon(d, &to.Common, r, allEvents)
 }

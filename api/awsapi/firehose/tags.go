@@ -49,7 +49,7 @@ func (s service) tag() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			return nothing(s.broker.TagDelivery(ctx, s.name(r), tags, nil))
+			return shapes.Empty(s.broker.TagDelivery(ctx, s.name(r), tags, nil))
 		},
 	}
 }
@@ -60,7 +60,7 @@ func (s service) untag() awsapi.Operation {
 		Input:  named("UntagDeliveryStreamInput", shapes.Required("TagKeys", tagKeys, "the tag keys")),
 		Errors: tagErrors, Resource: s.resource,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			return nothing(s.broker.TagDelivery(ctx, s.name(r), nil, shapes.Texts(r.Get("TagKeys"))))
+			return shapes.Empty(s.broker.TagDelivery(ctx, s.name(r), nil, shapes.Texts(r.Get("TagKeys"))))
 		},
 	}
 }

@@ -58,7 +58,7 @@ func (s service) update() awsapi.Operation {
 				return nil, err
 			}
 			current, _ := strconv.ParseUint(r.Text("CurrentDeliveryStreamVersionId"), 10, 31) // 0, of more digits, is no version
-			return nothing(s.broker.UpdateDelivery(ctx, old.Name, int(current), b))
+			return shapes.Empty(s.broker.UpdateDelivery(ctx, old.Name, int(current), b))
 		},
 	}
 }

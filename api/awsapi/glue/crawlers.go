@@ -74,7 +74,7 @@ func (c crawlerCommand) operation() awsapi.Operation {
 		Name: c.name, Doc: c.doc, Input: shapes.Structure(c.name+"Request", c.members...),
 		Errors: append(c.errors, codeEntityNotFound), Resource: crawlerARN(c.members[0].Name),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			return nothing(c.do(ctx, r, crawlerID(r, r.Text(c.members[0].Name))))
+			return shapes.Empty(c.do(ctx, r, crawlerID(r, r.Text(c.members[0].Name))))
 		},
 	}
 }

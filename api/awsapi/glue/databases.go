@@ -42,17 +42,13 @@ func (s service) createDatabase() awsapi.Operation {
 		Resource: func(r *awsapi.Request) (string, error) {
 			return catalog.ARN(r.Caller.Realm, r.Inner("DatabaseInput").Text("Name"), ""), nil
 		},
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			var in catalog.DatabaseInput
-			if err := take(r, "DatabaseInput", &in); err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(taken[catalog.DatabaseInput]("DatabaseInput"), func(ctx context.Context, r *awsapi.Request, in catalog.DatabaseInput) (shape.Reply, error) {
 			var tags map[string]string
 			if err := takeTags(r, &tags); err != nil {
 				return nil, err
 			}
-			return nothing(s.catalog.CreateTaggedDatabase(ctx, r.Caller.Realm, in, tags))
-		},
+			return shapes.Empty(s.catalog.CreateTaggedDatabase(ctx, r.Caller.Realm, in, tags))
+		}),
 	}
 }
 
@@ -61,13 +57,9 @@ func (s service) updateDatabase() awsapi.Operation {
 		Name: "UpdateDatabase", Doc: "Replaces the settings of a database. Its tags and tables are kept.",
 		Input:  shapes.Structure("UpdateDatabaseRequest", shapes.Required("Name", name, "the database"), shapes.Required("DatabaseInput", databaseInput, "the complete new settings; the name cannot change")),
 		Errors: []string{codeEntityNotFound, codeNumberLimitExceeded}, Resource: databaseARN("Name"),
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			var in catalog.DatabaseInput
-			if err := take(r, "DatabaseInput", &in); err != nil {
-				return nil, err
-			}
-			return nothing(s.catalog.UpdateDatabase(ctx, r.Caller.Realm, r.Text("Name"), in))
-		},
+		Handle: shapes.On(taken[catalog.DatabaseInput]("DatabaseInput"), func(ctx context.Context, r *awsapi.Request, in catalog.DatabaseInput) (shape.Reply, error) {
+			return shapes.Empty(s.catalog.UpdateDatabase(ctx, r.Caller.Realm, r.Text("Name"), in))
+		}),
 	}
 }
 
@@ -91,7 +83,7 @@ func (s service) getDatabases() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "GetDatabases", Doc: "Lists databases, sorted by name.",
 		Input:    shapes.Structure("GetDatabasesRequest", paging(most)...),
-		Resource: func(r *awsapi.Request) (string, error) { return catalog.ARN(r.Caller.Realm, "", ""), nil },
+		Resource: wholeCatalog,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			all, err := s.catalog.Databases(ctx, r.Caller.Realm)
 			if err != nil {
@@ -118,7 +110,7 @@ func (s service) deleteDatabase() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			return nothing(s.catalog.DeleteDatabase(ctx, r.Caller.Realm, r.Text("Name")))
+			return shapes.Empty(s.catalog.DeleteDatabase(ctx, r.Caller.Realm, r.Text("Name")))
 		},
 	}
 }

@@ -18,17 +18,13 @@ func (s service) createPartition() awsapi.Operation {
 		Name: "CreatePartition", Doc: "Adds a partition to a table.",
 		Input:  shapes.Structure("CreatePartitionRequest", database, table, shapes.Required("PartitionInput", partitionInput, "the partition")),
 		Errors: []string{codeEntityNotFound, codeAlreadyExists, codeNumberLimitExceeded}, Resource: tableARN("TableName"),
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			var in catalog.Partition
-			if err := take(r, "PartitionInput", &in); err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(taken[catalog.Partition]("PartitionInput"), func(ctx context.Context, r *awsapi.Request, in catalog.Partition) (shape.Reply, error) {
 			failed, err := s.catalog.CreatePartitions(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), []catalog.Partition{in})
 			if err == nil {
 				err = failed[0]
 			}
-			return nothing(err)
-		},
+			return shapes.Empty(err)
+		}),
 	}
 }
 
@@ -38,17 +34,13 @@ func (s service) batchCreatePartition() awsapi.Operation {
 		Input: shapes.Structure("BatchCreatePartitionRequest", database, table,
 			shapes.Required("PartitionInputList", shapes.List(partitionInput, 0, 100), "the partitions")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			var in []catalog.Partition
-			if err := take(r, "PartitionInputList", &in); err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(taken[[]catalog.Partition]("PartitionInputList"), func(ctx context.Context, r *awsapi.Request, in []catalog.Partition) (shape.Reply, error) {
 			failed, err := s.catalog.CreatePartitions(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), in)
 			if err != nil {
 				return nil, err
 			}
 			return faults(in, failed)
-		},
+		}),
 		Notes: []string{"A request can contain up to 32,768 values. Omit a partition's columns if they are the same as the table's."},
 	}
 }
@@ -69,13 +61,9 @@ func (s service) deletePartition() awsapi.Operation {
 		Name: "DeletePartition", Doc: "Deletes a partition of a table. Data files are not deleted.",
 		Input:  shapes.Structure("DeletePartitionRequest", database, table, shapes.Required("PartitionValues", values, "the partition's values")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			var of []string
-			if err := take(r, "PartitionValues", &of); err != nil {
-				return nil, err
-			}
-			return nothing(s.catalog.DeletePartition(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), of))
-		},
+		Handle: shapes.On(taken[[]string]("PartitionValues"), func(ctx context.Context, r *awsapi.Request, of []string) (shape.Reply, error) {
+			return shapes.Empty(s.catalog.DeletePartition(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), of))
+		}),
 	}
 }
 
@@ -85,11 +73,7 @@ func (s service) batchDeletePartition() awsapi.Operation {
 		Input: shapes.Structure("BatchDeletePartitionRequest", database, table,
 			shapes.Required("PartitionsToDelete", shapes.List(partitionValues, 0, 25), "the partitions")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			var in []catalog.Partition
-			if err := take(r, "PartitionsToDelete", &in); err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(taken[[]catalog.Partition]("PartitionsToDelete"), func(ctx context.Context, r *awsapi.Request, in []catalog.Partition) (shape.Reply, error) {
 			if _, err := s.catalog.Table(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), ""); err != nil {
 				return nil, err
 			}
@@ -98,7 +82,7 @@ func (s service) batchDeletePartition() awsapi.Operation {
 				failed[i] = s.catalog.DeletePartition(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), in[i].Values)
 			}
 			return faults(in, failed)
-		},
+		}),
 	}
 }
 
@@ -262,7 +246,7 @@ func (s service) updatePartition() awsapi.Operation {
 			if err := takeAll(r.Struct, &change); err != nil {
 				return nil, err
 			}
-			return nothing(s.changePartition(ctx, r, change))
+			return shapes.Empty(s.changePartition(ctx, r, change))
 		},
 	}
 }
@@ -273,11 +257,7 @@ func (s service) batchUpdatePartition() awsapi.Operation {
 		Input: shapes.Structure("BatchUpdatePartitionRequest", database, table,
 			shapes.Required("Entries", shapes.List(shapes.Structure("BatchUpdatePartitionRequestEntry", partitionUpdate...), 0, 100), "the updates")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			var changes []partitionChange
-			if err := take(r, "Entries", &changes); err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(taken[[]partitionChange]("Entries"), func(ctx context.Context, r *awsapi.Request, changes []partitionChange) (shape.Reply, error) {
 			if _, err := s.catalog.Table(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), ""); err != nil {
 				return nil, err
 			}
@@ -288,6 +268,6 @@ func (s service) batchUpdatePartition() awsapi.Operation {
 				}
 			}
 			return reply(map[string]any{"Errors": failed})
-		},
+		}),
 	}
 }

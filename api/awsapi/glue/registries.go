@@ -18,7 +18,7 @@ const (
 )
 
 func registryARN(r *awsapi.Request) (string, error) {
-	name, err := registryOf(r.Caller.Realm, r.Inner("RegistryId"))
+	name, err := registryOf(r)
 	return catalog.RegistryARN(r.Caller.Realm, name), err
 }
 
@@ -61,17 +61,13 @@ func (s service) getRegistry() awsapi.Operation {
 		Name: "GetRegistry", Doc: "Returns a registry.",
 		Input:  shapes.Structure("GetRegistryInput", shapes.Required("RegistryId", registryID, "the registry")),
 		Errors: []string{codeEntityNotFound}, Resource: registryARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := registryOf(r.Caller.Realm, r.Inner("RegistryId"))
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(registryOf, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			found, err := s.catalog.Registry(ctx, r.Caller.Realm, name)
 			if err != nil {
 				return nil, err
 			}
 			return reply(describeRegistry(r, &found))
-		},
+		}),
 	}
 }
 
@@ -81,7 +77,7 @@ func (s service) updateRegistry() awsapi.Operation {
 		Input:  shapes.Structure("UpdateRegistryInput", shapes.Required("RegistryId", registryID, "the registry"), shapes.Required("Description", text, "the new description")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: registryARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := registryOf(r.Caller.Realm, r.Inner("RegistryId"))
+			name, err := registryOf(r)
 			if err == nil {
 				err = s.catalog.UpdateRegistry(ctx, r.Caller.Realm, name, r.Text("Description"))
 			}
@@ -117,11 +113,7 @@ func (s service) deleteRegistry() awsapi.Operation {
 		Name: "DeleteRegistry", Doc: "Deletes a registry and its schemas.",
 		Input:  shapes.Structure("DeleteRegistryInput", shapes.Required("RegistryId", registryID, "the registry")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: registryARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := registryOf(r.Caller.Realm, r.Inner("RegistryId"))
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(registryOf, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			schemas, err := s.catalog.Schemas(ctx, r.Caller.Realm, name)
 			for _, one := range schemas {
 				err = cmp.Or(err, deny.Check(r.Authorize, catalog.SchemaARN(r.Caller.Realm, name, one.Name), "glue:DeleteRegistry", "glue:DeleteSchema"))
@@ -133,7 +125,7 @@ func (s service) deleteRegistry() awsapi.Operation {
 				return nil, err
 			}
 			return reply(map[string]any{"RegistryName": name, "RegistryArn": catalog.RegistryARN(r.Caller.Realm, name), "Status": deleting})
-		},
+		}),
 	}
 }
 

@@ -54,7 +54,8 @@ func namesOf(caller stream.Realm, kind, arn string) (registry, schema string, er
 }
 
 // registryOf is the name that a RegistryId has.
-func registryOf(caller stream.Realm, id shape.Struct) (name string, err error) {
+func registryOf(r *awsapi.Request) (name string, err error) {
+	caller, id := r.Caller.Realm, r.Inner("RegistryId")
 	switch {
 	case id.Has("RegistryName") == id.Has("RegistryArn"):
 		return "", invalidInput("RegistryId must have either RegistryName or RegistryArn.")
@@ -66,7 +67,8 @@ func registryOf(caller stream.Realm, id shape.Struct) (name string, err error) {
 }
 
 // schemaOf are the names that a SchemaId has.
-func schemaOf(caller stream.Realm, id shape.Struct) (registry, name string, err error) {
+func schemaOf(r *awsapi.Request) (registry, name string, err error) {
+	caller, id := r.Caller.Realm, r.Inner("SchemaId")
 	switch {
 	case id.Has("SchemaName") == id.Has("SchemaArn"), id.Has("SchemaArn") && id.Has("RegistryName"):
 		return "", "", invalidInput("SchemaId must have either SchemaArn, or SchemaName and RegistryName.")

@@ -14,7 +14,7 @@ import (
 )
 
 func schemaARN(r *awsapi.Request) (string, error) {
-	registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
+	registry, name, err := schemaOf(r)
 	return catalog.SchemaARN(r.Caller.Realm, registry, name), err
 }
 
@@ -25,7 +25,7 @@ func newSchema(r *awsapi.Request) (s catalog.Schema, err error) {
 		Compatibility: cmp.Or(catalog.Compatibility(r.Text("Compatibility")), catalog.Backward),
 	}
 	if r.Has("RegistryId") {
-		if s.Registry, err = registryOf(r.Caller.Realm, r.Inner("RegistryId")); err != nil {
+		if s.Registry, err = registryOf(r); err != nil {
 			return s, err
 		}
 	}
@@ -95,7 +95,7 @@ func (s service) getSchema() awsapi.Operation {
 		Input:  shapes.Structure("GetSchemaInput", shapes.Required("SchemaId", schemaID, "the schema")),
 		Errors: []string{codeEntityNotFound}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
+			registry, name, err := schemaOf(r)
 			if err != nil {
 				return nil, err
 			}
@@ -118,7 +118,7 @@ func (s service) updateSchema() awsapi.Operation {
 		),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
+			registry, name, err := schemaOf(r)
 			if err != nil {
 				return nil, err
 			}
@@ -157,7 +157,7 @@ func (s service) listSchemas() awsapi.Operation {
 			var registry string
 			if r.Has("RegistryId") {
 				var err error
-				if registry, err = registryOf(r.Caller.Realm, r.Inner("RegistryId")); err != nil {
+				if registry, err = registryOf(r); err != nil {
 					return nil, err
 				}
 			}
@@ -180,7 +180,7 @@ func (s service) deleteSchema() awsapi.Operation {
 		Input:  shapes.Structure("DeleteSchemaInput", shapes.Required("SchemaId", schemaID, "the schema")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
+			registry, name, err := schemaOf(r)
 			if err == nil {
 				err = s.catalog.DeleteSchema(ctx, r.Caller.Realm, registry, name)
 			}

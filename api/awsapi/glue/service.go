@@ -128,10 +128,3 @@ func databaseARN(member string) func(*awsapi.Request) (string, error) {
 		return catalog.ARN(r.Caller.Realm, r.Text(member), ""), nil
 	}
 }
-
-func nothing(err error) (shape.Reply, error) {
-	if err != nil {
-		return nil, err
-	}
-	return func(shape.Out) {}, nil
-}

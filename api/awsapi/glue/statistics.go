@@ -58,7 +58,7 @@ func (s statistics) operations() []awsapi.Operation {
 	return []awsapi.Operation{
 		operation("Get", "Returns", shapes.Required("ColumnNames", shapes.List(name, 0, 100), "the columns"), s.get), update,
 		operation("Delete", "Deletes", shapes.Required("ColumnName", name, "the column"), func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			return nothing(s.set(ctx, r, catalog.Statistics{strings.ToLower(r.Text("ColumnName")): nil}))
+			return shapes.Empty(s.set(ctx, r, catalog.Statistics{strings.ToLower(r.Text("ColumnName")): nil}))
 		}),
 	}
 }

@@ -47,17 +47,13 @@ func (s service) createTable() awsapi.Operation {
 		Input: shapes.Structure("CreateTableRequest", database, shapes.Required("TableInput", tableInput, "the table; its name is stored in lower case"),
 			shapes.Optional("PartitionIndexes", partitionIndexes, "stored and returned by GetPartitionIndexes"), missing("OpenTableFormatInput", shape.Structure)),
 		Errors: []string{codeEntityNotFound, codeAlreadyExists, codeNumberLimitExceeded}, Resource: inputARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			var in catalog.TableInput
-			if err := take(r, "TableInput", &in); err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(taken[catalog.TableInput]("TableInput"), func(ctx context.Context, r *awsapi.Request, in catalog.TableInput) (shape.Reply, error) {
 			var indexes []catalog.PartitionIndex
 			if err := take(r, "PartitionIndexes", &indexes); err != nil {
 				return nil, err
 			}
-			return nothing(s.catalog.CreateIndexedTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), in, indexes))
-		},
+			return shapes.Empty(s.catalog.CreateIndexedTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), in, indexes))
+		}),
 		Notes: []string{"A table can have up to 999 columns. Together with its earlier versions it can take about 300 KiB."},
 	}
 }
@@ -71,14 +67,10 @@ func (s service) updateTable() awsapi.Operation {
 			missing("UpdateOpenTableFormatInput", shape.Structure),
 		),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification, codeNumberLimitExceeded}, Resource: inputARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			var in catalog.TableInput
-			if err := take(r, "TableInput", &in); err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(taken[catalog.TableInput]("TableInput"), func(ctx context.Context, r *awsapi.Request, in catalog.TableInput) (shape.Reply, error) {
 			how := catalog.Update{Version: r.Text("VersionId"), Forget: r.Bool("SkipArchive")}
-			return nothing(s.catalog.UpdateTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), in, how))
-		},
+			return shapes.Empty(s.catalog.UpdateTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), in, how))
+		}),
 		Notes: []string{"Partition keys cannot change while the table has partitions. The last 100 versions of a table are kept, or fewer if they are large."},
 	}
 }
@@ -161,7 +153,7 @@ func (s service) deleteTable() awsapi.Operation {
 		Input:  shapes.Structure("DeleteTableRequest", database, shapes.Required("Name", name, "the table")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: tableARN("Name"),
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			return nothing(s.catalog.DeleteTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("Name")))
+			return shapes.Empty(s.catalog.DeleteTable(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("Name")))
 		},
 	}
 }
@@ -214,7 +206,7 @@ func (s service) searchTables() awsapi.Operation {
 			shapes.Optional("SearchText", filter, "a part of one of those, in any letter case, or the whole in double quotes"),
 			missing("Filters", shape.List), missing("SortCriteria", shape.List),
 		}, paging(1000)...)...),
-		Resource: func(r *awsapi.Request) (string, error) { return catalog.ARN(r.Caller.Realm, "", ""), nil },
+		Resource: wholeCatalog,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			databases, err := s.catalog.Databases(ctx, r.Caller.Realm)
 			if err == nil {

@@ -51,11 +51,7 @@ func (s service) getTags() awsapi.Operation {
 		Name: "GetTags", Doc: "Returns the tags of a crawler, a database, a registry or a schema.",
 		Input:  shapes.Structure("GetTagsRequest", resourceMember),
 		Errors: []string{codeEntityNotFound}, Resource: resourceARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			resource, err := resourceOf(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(resourceOf, func(ctx context.Context, r *awsapi.Request, resource taggable) (shape.Reply, error) {
 			tags, err := s.tagsOf(ctx, r, resource)
 			if err != nil {
 				return nil, err
@@ -64,7 +60,7 @@ func (s service) getTags() awsapi.Operation {
 				tags = map[string]string{}
 			}
 			return reply(map[string]any{"Tags": tags})
-		},
+		}),
 	}
 }
 
@@ -73,13 +69,9 @@ func (s service) tagResource() awsapi.Operation {
 		Name: "TagResource", Doc: "Adds tags to a resource, or replaces their values.",
 		Input:  shapes.Structure("TagResourceRequest", resourceMember, shapes.Required("TagsToAdd", tagMap, "the tags")),
 		Errors: []string{codeEntityNotFound}, Resource: resourceARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			var set map[string]string
-			if err := take(r, "TagsToAdd", &set); err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(taken[map[string]string]("TagsToAdd"), func(ctx context.Context, r *awsapi.Request, set map[string]string) (shape.Reply, error) {
 			return s.changeTags(ctx, r, set, nil)
-		},
+		}),
 		Notes: []string{"A resource has up to 50 tags. Keys and values must not contain control characters."},
 	}
 }
@@ -89,13 +81,9 @@ func (s service) untagResource() awsapi.Operation {
 		Name: "UntagResource", Doc: "Removes tags from a resource.",
 		Input:  shapes.Structure("UntagResourceRequest", resourceMember, shapes.Required("TagsToRemove", shapes.List(tagMap.Key, 0, 50), "the tag keys; unknown keys are ignored")),
 		Errors: []string{codeEntityNotFound}, Resource: resourceARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			var remove []string
-			if err := take(r, "TagsToRemove", &remove); err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(taken[[]string]("TagsToRemove"), func(ctx context.Context, r *awsapi.Request, remove []string) (shape.Reply, error) {
 			return s.changeTags(ctx, r, nil, remove)
-		},
+		}),
 	}
 }
 
@@ -105,9 +93,9 @@ func (s service) changeTags(ctx context.Context, r *awsapi.Request, set map[stri
 		return nil, err
 	}
 	if resource.crawler.Name != "" && s.crawlers != nil {
-		return nothing(s.crawlers.Tag(ctx, resource.crawler, set, remove))
+		return shapes.Empty(s.crawlers.Tag(ctx, resource.crawler, set, remove))
 	}
-	return nothing(s.catalog.Tag(ctx, r.Caller.Realm, resource.Resource, set, remove))
+	return shapes.Empty(s.catalog.Tag(ctx, r.Caller.Realm, resource.Resource, set, remove))
 }
 
 func (s service) tagsOf(ctx context.Context, r *awsapi.Request, resource taggable) (map[string]string, error) {

@@ -22,6 +22,14 @@ func take(r *awsapi.Request, member string, into any) error {
 	return convert(said, into)
 }
 
+// taken returns a function that reads a member of a request as a T.
+func taken[T any](member string) func(*awsapi.Request) (T, error) {
+	return func(r *awsapi.Request) (value T, err error) {
+		err = take(r, member, &value)
+		return value, err
+	}
+}
+
 // plain is a value as package json has it.
 func plain(s *shape.Shape, v shape.Value) (any, error) {
 	switch s.Kind {

@@ -17,7 +17,7 @@ func (s service) registerVersion() awsapi.Operation {
 		Input:  shapes.Structure("RegisterSchemaVersionInput", shapes.Required("SchemaId", schemaID, "the schema"), shapes.Required("SchemaDefinition", definition, "the version")),
 		Errors: []string{codeEntityNotFound, codeNumberLimitExceeded, codeConcurrentModification}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
+			registry, name, err := schemaOf(r)
 			if err != nil {
 				return nil, err
 			}
@@ -46,7 +46,7 @@ func (s service) version(ctx context.Context, r *awsapi.Request) (catalog.Defini
 	if r.Has("SchemaVersionId") {
 		return s.catalog.Definition(ctx, r.Caller.Realm, r.Text("SchemaVersionId"))
 	}
-	registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
+	registry, name, err := schemaOf(r)
 	if err != nil {
 		return catalog.Definition{}, err
 	}
@@ -101,7 +101,7 @@ func (s service) getByDefinition() awsapi.Operation {
 		Input:  shapes.Structure("GetSchemaByDefinitionInput", shapes.Required("SchemaId", schemaID, "the schema"), shapes.Required("SchemaDefinition", definition, "the definition; white space is ignored")),
 		Errors: []string{codeEntityNotFound}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
+			registry, name, err := schemaOf(r)
 			if err != nil {
 				return nil, err
 			}
@@ -125,7 +125,7 @@ func (s service) listVersions() awsapi.Operation {
 		Input:  shapes.Structure("ListSchemaVersionsInput", append([]shape.Member{shapes.Required("SchemaId", schemaID, "the schema")}, paging(most)...)...),
 		Errors: []string{codeEntityNotFound}, Resource: schemaARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			registry, name, err := schemaOf(r.Caller.Realm, r.Inner("SchemaId"))
+			registry, name, err := schemaOf(r)
 			if err != nil {
 				return nil, err
 			}

@@ -15,16 +15,12 @@ func (s service) addTagsToStream() awsapi.Operation {
 		Input:    addressed("AddTagsToStreamInput", shapes.Required("Tags", tagMap, "keys and values")),
 		Errors:   tagErrors,
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			tags, err := tagsOf(r, s.bearer(name))
 			if err != nil {
 				return nil, err
 			}
 			return nil, s.broker.ChangeStreamTags(ctx, name, tags, nil)
-		},
+		}),
 	}
 }

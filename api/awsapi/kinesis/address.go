@@ -16,10 +16,6 @@ const (
 	consumerAddrDiffer = "ConsumerARN, StreamARN and ConsumerName must name the same consumer."
 )
 
-// realmOf is the account and region in which the names of a request are looked up: those
-// of its caller.
-func (s service) realmOf(r *awsapi.Request) stream.Realm { return r.Caller.Realm }
-
 // plain is the name of a stream as its owner knows it.
 func (s service) plain(full string) string {
 	_, name := s.home.Split(full)
@@ -39,7 +35,7 @@ func (s service) stream(r *awsapi.Request) (string, error) {
 	case arn == "" && name == "":
 		return "", awsapi.InvalidArgument(noAddress)
 	case arn == "":
-		return s.home.Full(s.realmOf(r), name), nil
+		return s.home.Full(r.Caller.Realm, name), nil
 	}
 	named, err := s.streamOfARN(r, arn)
 	if err != nil {
@@ -49,6 +45,11 @@ func (s service) stream(r *awsapi.Request) (string, error) {
 		return "", awsapi.InvalidArgument(addressesDiffer)
 	}
 	return named, nil
+}
+
+// streamByARN is like stream for an operation that has only StreamARN.
+func (s service) streamByARN(r *awsapi.Request) (string, error) {
+	return s.streamOfARN(r, r.Text("StreamARN"))
 }
 
 // streamOfARN is the full name of the stream that an ARN names. The pattern of its

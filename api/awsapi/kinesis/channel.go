@@ -25,7 +25,7 @@ func channelARNOf(of stream.Realm, name string) string {
 
 // channelNamed is the full name of the delivery stream that a channel of the caller's is.
 func (s service) channelNamed(r *awsapi.Request, name string) string {
-	return s.home.Full(s.realmOf(r).Channels(), name)
+	return s.home.Full(r.Caller.Realm.Channels(), name)
 }
 
 // channel is that of ChannelARN. Others than the caller's account have none for it.
@@ -65,7 +65,7 @@ func describedAs(d broker.Delivery) (describedChannel, error) {
 func (s service) identified(o shape.Out, r *awsapi.Request, c *describedChannel) {
 	name := s.plain(c.Name)
 	o.Text("ChannelName", name)
-	o.Text("ChannelARN", channelARNOf(s.realmOf(r), name))
+	o.Text("ChannelARN", channelARNOf(r.Caller.Realm, name))
 	o.Text("ChannelId", c.asked.Channel.ID)
 	o.Text("ChannelStatus", c.status)
 	o.Time("ChannelCreationTimestamp", c.CreatedMs)
@@ -150,11 +150,8 @@ func applyChannelLogging(to *definition.Channel, name string, r *awsapi.Request)
 	}
 	logs := r.Inner("LoggingConfiguration").Inner("CloudWatchLogs")
 	to.Logging.Enabled = logs.Bool("Enabled")
-	for member, at := range map[string]*string{"LogGroupName": &to.Logging.Group, "LogStreamName": &to.Logging.Stream} {
-		if logs.Has(member) {
-			*at = logs.Text(member)
-		}
-	}
+	shapes.ReadText(logs, "LogGroupName", &to.Logging.Group)
+	shapes.ReadText(logs, "LogStreamName", &to.Logging.Stream)
 	if to.Logging.Group == "" {
 		to.Logging.Group = "/aws/kinesis/" + name + "/" + to.ID
 	}

@@ -149,9 +149,7 @@ func applyLetters(d *definition.Definition, name string, letters shape.Struct) {
 		BufferMiB: definition.DefaultBufferMiB, BufferSec: definition.DefaultBufferSec, Compression: pack.None,
 	}
 	to.BackupOwner = letters.Text("ExpectedBucketOwner")
-	if letters.Has("ErrorOutputPrefix") {
-		d.Backup.ErrorPrefix = letters.Text("ErrorOutputPrefix")
-	}
+	shapes.ReadText(letters, "ErrorOutputPrefix", &d.Backup.ErrorPrefix)
 }
 
 func bucketOf(r shape.Struct) string {

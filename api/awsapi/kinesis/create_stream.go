@@ -46,7 +46,7 @@ func (s service) createStream() awsapi.Operation {
 		Errors:   []string{awsapi.CodeResourceInUse, awsapi.CodeLimitExceeded, awsapi.CodeInvalidArgument, awsapi.CodeValidation},
 		Resource: s.aboutNewStream,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name := s.home.Full(s.realmOf(r), r.Text("StreamName"))
+			name := s.home.Full(r.Caller.Realm, r.Text("StreamName"))
 			spec, err := s.specOf(name, r)
 			if err != nil {
 				return nil, err

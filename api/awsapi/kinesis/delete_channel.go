@@ -15,12 +15,8 @@ func (s service) deleteChannel() awsapi.Operation {
 		Input:    shapes.Structure("DeleteChannelInput", shapes.Required("ChannelARN", channelARN, "the channel")),
 		Errors:   settingErrors[:4],
 		Resource: s.aboutChannel,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.channel(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.channel, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			return nil, s.broker.DeleteDelivery(ctx, name)
-		},
+		}),
 	}
 }

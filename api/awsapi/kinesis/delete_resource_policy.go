@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -15,11 +16,7 @@ func (s service) deleteResourcePolicy() awsapi.Operation {
 		Input:    ofResource("DeleteResourcePolicyInput"),
 		Errors:   policyErrors,
 		Resource: s.aboutResource,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			of, err := s.resource(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.resource, func(ctx context.Context, r *awsapi.Request, of labeled) (shape.Reply, error) {
 			policy, err := of.Policy(ctx)
 			if err != nil {
 				return nil, err
@@ -28,6 +25,6 @@ func (s service) deleteResourcePolicy() awsapi.Operation {
 				return nil, stream.Errorf(stream.CodeNotFound, "No resource policy found for resource ARN %s.", r.Text("ResourceARN"))
 			}
 			return nil, of.SetPolicy(ctx, "")
-		},
+		}),
 	}
 }

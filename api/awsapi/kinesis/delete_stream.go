@@ -17,12 +17,8 @@ func (s service) deleteStream() awsapi.Operation {
 		),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeLimitExceeded, awsapi.CodeResourceInUse, awsapi.CodeInvalidArgument},
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			return nil, s.broker.DeleteStream(ctx, name, r.Bool("EnforceConsumerDeletion"))
-		},
+		}),
 	}
 }

@@ -5,6 +5,8 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) deregisterConsumer() awsapi.Operation {
@@ -14,12 +16,8 @@ func (s service) deregisterConsumer() awsapi.Operation {
 		Input:    ofConsumer("DeregisterStreamConsumerInput"),
 		Errors:   consumerErrors,
 		Resource: s.aboutConsumer,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			c, err := s.consumer(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.consumer, func(ctx context.Context, r *awsapi.Request, c broker.Resource) (shape.Reply, error) {
 			return nil, s.broker.DeregisterConsumer(ctx, c)
-		},
+		}),
 	}
 }

@@ -18,7 +18,7 @@ func (s service) describeAccountSettings() awsapi.Operation {
 		Errors:   []string{awsapi.CodeLimitExceeded},
 		Resource: awsapi.WholeAccount,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			c, err := s.broker.Commitment(ctx, s.realmOf(r))
+			c, err := s.broker.Commitment(ctx, r.Caller.Realm)
 			if err != nil {
 				return nil, err
 			}

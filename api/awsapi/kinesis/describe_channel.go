@@ -15,11 +15,7 @@ func (s service) describeChannel() awsapi.Operation {
 		Input:    shapes.Structure("DescribeChannelInput", shapes.Required("ChannelARN", channelARN, "the channel")),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded},
 		Resource: s.aboutChannel,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.channel(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.channel, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			d, err := s.broker.DescribeDelivery(ctx, name)
 			if err != nil {
 				return nil, err
@@ -29,6 +25,6 @@ func (s service) describeChannel() awsapi.Operation {
 				return nil, err
 			}
 			return s.channelDescription(r, c), nil
-		},
+		}),
 	}
 }

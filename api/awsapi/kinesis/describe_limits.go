@@ -17,7 +17,7 @@ func (s service) describeLimits() awsapi.Operation {
 		Errors:   []string{awsapi.CodeLimitExceeded},
 		Resource: awsapi.WholeAccount,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			limits, err := s.broker.Limits(ctx, s.realmOf(r))
+			limits, err := s.broker.Limits(ctx, r.Caller.Realm)
 			if err != nil {
 				return nil, err
 			}

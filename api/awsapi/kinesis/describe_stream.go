@@ -24,11 +24,7 @@ func (s service) describeStream() awsapi.Operation {
 		),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeLimitExceeded, awsapi.CodeInvalidArgument},
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			after, err := startAfter(r)
 			if err != nil {
 				return nil, err
@@ -48,7 +44,7 @@ func (s service) describeStream() awsapi.Operation {
 					shapes.WriteList(o, "Shards", shards, func(o shape.Out, sh broker.ShardInfo) { shardMembers(o, &sh) })
 				})
 			}, nil
-		},
+		}),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 // consumerErrors are the errors of operations on one consumer.
@@ -18,11 +19,7 @@ func (s service) describeConsumer() awsapi.Operation {
 		Input:    ofConsumer("DescribeStreamConsumerInput"),
 		Errors:   consumerErrors,
 		Resource: s.aboutConsumer,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			c, err := s.consumer(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.consumer, func(ctx context.Context, r *awsapi.Request, c broker.Resource) (shape.Reply, error) {
 			info, err := s.broker.DescribeConsumer(ctx, c)
 			if err != nil {
 				return nil, err
@@ -33,7 +30,7 @@ func (s service) describeConsumer() awsapi.Operation {
 					o.Text("StreamARN", info.StreamARN)
 				})
 			}, nil
-		},
+		}),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) describeStreamSummary() awsapi.Operation {
@@ -16,11 +17,7 @@ func (s service) describeStreamSummary() awsapi.Operation {
 		Input:    addressed("DescribeStreamSummaryInput"),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeLimitExceeded, awsapi.CodeInvalidArgument},
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			info, err := s.broker.DescribeStreamSummary(ctx, name)
 			if err != nil {
 				return nil, err
@@ -28,7 +25,7 @@ func (s service) describeStreamSummary() awsapi.Operation {
 			return func(o shape.Out) {
 				o.Struct("StreamDescriptionSummary", func(o shape.Out) { s.summarized(o, &info) })
 			}, nil
-		},
+		}),
 	}
 }
 

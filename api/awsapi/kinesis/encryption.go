@@ -41,15 +41,11 @@ func (s service) changeEncryption(name string, change func(ctx context.Context, 
 		),
 		Errors:   errors,
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			if r.Text("EncryptionType") != encrypted {
 				return nil, awsapi.InvalidArgument("EncryptionType must be KMS.")
 			}
 			return nil, change(ctx, name, r.Text("KeyId"))
-		},
+		}),
 	}
 }

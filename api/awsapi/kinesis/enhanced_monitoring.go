@@ -26,11 +26,7 @@ func (s service) monitoring(name string, enable bool, doc string) awsapi.Operati
 		Input:    addressed(name+"Input", shapes.Required("ShardLevelMetrics", metricNames, "the metrics; ALL selects every one")),
 		Errors:   settingErrors[:4],
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			metrics := shapes.Texts(r.Get("ShardLevelMetrics"))
 			before, after, err := s.broker.SetMonitoring(ctx, name, enable, metrics)
 			if err != nil {
@@ -42,6 +38,6 @@ func (s service) monitoring(name string, enable bool, doc string) awsapi.Operati
 				o.Texts("CurrentShardLevelMetrics", before...)
 				o.Texts("DesiredShardLevelMetrics", after...)
 			}, nil
-		},
+		}),
 	}
 }

@@ -33,7 +33,7 @@ func (s service) doGetRecords(ctx context.Context, r *awsapi.Request, u *Usage) 
 	named := ""
 	if r.Has("StreamARN") {
 		var err error
-		if named, err = s.streamOfARN(r, r.Text("StreamARN")); err != nil {
+		if named, err = s.streamByARN(r); err != nil {
 			return nil, err
 		}
 	}

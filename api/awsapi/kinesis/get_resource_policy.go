@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) getResourcePolicy() awsapi.Operation {
@@ -14,11 +15,7 @@ func (s service) getResourcePolicy() awsapi.Operation {
 		Input:    ofResource("GetResourcePolicyInput"),
 		Errors:   policyErrors,
 		Resource: s.aboutResource,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			of, err := s.resource(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.resource, func(ctx context.Context, r *awsapi.Request, of labeled) (shape.Reply, error) {
 			policy, err := of.Policy(ctx)
 			if err != nil {
 				return nil, err
@@ -27,6 +24,6 @@ func (s service) getResourcePolicy() awsapi.Operation {
 				policy = "{}"
 			}
 			return func(o shape.Out) { o.Text("Policy", policy) }, nil
-		},
+		}),
 	}
 }

@@ -41,11 +41,7 @@ func (s service) getShardIterator() awsapi.Operation {
 		),
 		Errors:   readErrors,
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			if err := s.chargeDryRun(r, name); err != nil {
 				return nil, err
 			}
@@ -58,7 +54,7 @@ func (s service) getShardIterator() awsapi.Operation {
 				return nil, awsapi.DryRun()
 			}
 			return func(o shape.Out) { o.Text("ShardIterator", token) }, nil
-		},
+		}),
 	}
 }
 

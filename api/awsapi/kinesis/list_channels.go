@@ -26,7 +26,7 @@ func (s service) listChannels() awsapi.Operation {
 		Errors:   []string{awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded, awsapi.CodeExpiredNextToken},
 		Resource: awsapi.WholeAccount,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			after, err := s.channelsAfter(r)
+			after, err := s.resumeAfter(r, channelsPage, r.Caller.Realm.Channels())
 			if err != nil {
 				return nil, err
 			}
@@ -34,7 +34,7 @@ func (s service) listChannels() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			all, err := s.broker.ListDeliveries(ctx, s.realmOf(r).Channels(), after)
+			all, err := s.broker.ListDeliveries(ctx, r.Caller.Realm.Channels(), after)
 			if err != nil {
 				return nil, err
 			}
@@ -75,21 +75,6 @@ func (s service) channelSummary(o shape.Out, r *awsapi.Request, c *describedChan
 			o.Time("StreamCreationTimestamp", c.asked.Channel.StreamCreatedMs)
 		})
 	})
-}
-
-// channelsAfter is the full name after which to begin, "" for the first channel.
-func (s service) channelsAfter(r *awsapi.Request) (string, error) {
-	if !r.Has("NextToken") {
-		return "", nil
-	}
-	payload, err := s.broker.OpenPage(channelsPage, r.Text("NextToken"))
-	if err != nil {
-		return "", err
-	}
-	if of, _ := s.home.Split(string(payload)); of != s.realmOf(r).Channels() {
-		return "", awsapi.InvalidArgument("NextToken belongs to another account or region.")
-	}
-	return string(payload), nil
 }
 
 // channelFilter tells which channels StreamFilter lists.

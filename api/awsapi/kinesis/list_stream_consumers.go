@@ -53,7 +53,7 @@ func (s service) listConsumers() awsapi.Operation {
 
 // consumersAfter is the stream and the consumer after which to begin.
 func (s service) consumersAfter(ctx context.Context, r *awsapi.Request) (name, after string, err error) {
-	if name, err = s.streamOfARN(r, r.Text("StreamARN")); err != nil {
+	if name, err = s.streamByARN(r); err != nil {
 		return "", "", err
 	}
 	if !r.Has("NextToken") {

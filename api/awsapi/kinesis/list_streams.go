@@ -25,7 +25,7 @@ func (s service) listStreams() awsapi.Operation {
 		Errors:   []string{awsapi.CodeLimitExceeded, awsapi.CodeExpiredNextToken, awsapi.CodeInvalidArgument},
 		Resource: awsapi.WholeAccount,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			realm := s.realmOf(r)
+			realm := r.Caller.Realm
 			after, err := s.streamsAfter(realm, r)
 			if err != nil {
 				return nil, err
@@ -54,20 +54,10 @@ func (s service) listStreams() awsapi.Operation {
 
 // streamsAfter is the full name after which to begin, "" for the first stream.
 func (s service) streamsAfter(realm stream.Realm, r *awsapi.Request) (string, error) {
-	if !r.Has("NextToken") {
-		if !r.Has("ExclusiveStartStreamName") {
-			return "", nil
-		}
+	if !r.Has("NextToken") && r.Has("ExclusiveStartStreamName") {
 		return s.home.Full(realm, r.Text("ExclusiveStartStreamName")), nil
 	}
-	payload, err := s.broker.OpenPage(streamsPage, r.Text("NextToken"))
-	if err != nil {
-		return "", err
-	}
-	if of, _ := s.home.Split(string(payload)); of != realm {
-		return "", awsapi.InvalidArgument("NextToken belongs to another account or region.")
-	}
-	return string(payload), nil
+	return s.resumeAfter(r, streamsPage, realm)
 }
 
 func (s service) listed(o shape.Out, info *broker.StreamInfo) {
@@ -76,4 +66,19 @@ func (s service) listed(o shape.Out, info *broker.StreamInfo) {
 	o.Text("StreamStatus", string(info.Status))
 	o.Struct("StreamModeDetails", func(o shape.Out) { o.Text("StreamMode", info.Mode) })
 	o.Time("StreamCreationTimestamp", info.CreatedMs)
+}
+
+// resumeAfter returns the full name that a request's NextToken holds, or "" if it has no token.
+func (s service) resumeAfter(r *awsapi.Request, kind string, realm stream.Realm) (string, error) {
+	if !r.Has("NextToken") {
+		return "", nil
+	}
+	payload, err := s.broker.OpenPage(kind, r.Text("NextToken"))
+	if err != nil {
+		return "", err
+	}
+	if of, _ := s.home.Split(string(payload)); of != realm {
+		return "", awsapi.InvalidArgument("NextToken belongs to another account or region.")
+	}
+	return string(payload), nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) listTagsForResource() awsapi.Operation {
@@ -14,16 +15,12 @@ func (s service) listTagsForResource() awsapi.Operation {
 		Input:    ofResource("ListTagsForResourceInput"),
 		Errors:   tagErrors,
 		Resource: s.aboutResource,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			of, err := s.resource(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.resource, func(ctx context.Context, r *awsapi.Request, of labeled) (shape.Reply, error) {
 			tags, err := of.Tags(ctx)
 			if err != nil {
 				return nil, err
 			}
 			return func(o shape.Out) { tagList(o, tags) }, nil
-		},
+		}),
 	}
 }

@@ -22,11 +22,7 @@ func (s service) listTagsForStream() awsapi.Operation {
 		),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded},
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			tags, err := s.broker.StreamTags(ctx, name)
 			if err != nil {
 				return nil, err
@@ -37,6 +33,6 @@ func (s service) listTagsForStream() awsapi.Operation {
 				tagList(o, page)
 				o.Bool("HasMoreTags", more)
 			}, nil
-		},
+		}),
 	}
 }

@@ -18,12 +18,8 @@ func (s service) mergeShards() awsapi.Operation {
 		),
 		Errors:   reshardErrors,
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			return nil, s.broker.MergeShards(ctx, name, r.Text("ShardToMerge"), r.Text("AdjacentShardToMerge"))
-		},
+		}),
 	}
 }

@@ -23,17 +23,13 @@ func (s service) putResourcePolicy() awsapi.Operation {
 		Input:    ofResource("PutResourcePolicyInput", shapes.Required("Policy", &shape.Shape{Kind: shape.String, Name: "Policy"}, "a JSON document")),
 		Errors:   policyErrors,
 		Resource: s.aboutResource,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			of, err := s.resource(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.resource, func(ctx context.Context, r *awsapi.Request, of labeled) (shape.Reply, error) {
 			text := r.Get("Policy").Bytes
 			if err := checkPolicy(text); err != nil {
 				return nil, err
 			}
 			return nil, of.SetPolicy(ctx, string(text))
-		},
+		}),
 	}
 }
 

@@ -27,11 +27,7 @@ func (s service) registerConsumer() awsapi.Operation {
 			}
 			return tag
 		},
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.streamOfARN(r, r.Text("StreamARN"))
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.streamByARN, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			tags, err := tagsOf(r, "consumer "+r.Text("ConsumerName")+" of "+s.bearer(name))
 			if err != nil {
 				return nil, err
@@ -43,6 +39,6 @@ func (s service) registerConsumer() awsapi.Operation {
 			return func(o shape.Out) {
 				o.Struct("Consumer", func(o shape.Out) { consumerMembers(o, &made) })
 			}, nil
-		},
+		}),
 	}
 }

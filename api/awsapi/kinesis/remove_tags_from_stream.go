@@ -15,16 +15,12 @@ func (s service) removeTagsFromStream() awsapi.Operation {
 		Input:    addressed("RemoveTagsFromStreamInput", shapes.Required("TagKeys", tagKeys, "the tag keys")),
 		Errors:   tagErrors,
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			keys, err := tagKeysOf(r, s.bearer(name))
 			if err != nil {
 				return nil, err
 			}
 			return nil, s.broker.ChangeStreamTags(ctx, name, nil, keys)
-		},
+		}),
 	}
 }

@@ -19,12 +19,12 @@ func (s service) aboutStream(r *awsapi.Request) (string, error) {
 
 // aboutNewStream is for the StreamName of a stream that is to be.
 func (s service) aboutNewStream(r *awsapi.Request) (string, error) {
-	return s.broker.StreamARN(s.home.Full(s.realmOf(r), r.Text("StreamName"))), nil
+	return s.broker.StreamARN(s.home.Full(r.Caller.Realm, r.Text("StreamName"))), nil
 }
 
 // aboutStreamARN is for StreamARN alone.
 func (s service) aboutStreamARN(r *awsapi.Request) (string, error) {
-	name, err := s.streamOfARN(r, r.Text("StreamARN"))
+	name, err := s.streamByARN(r)
 	return s.arnOf(broker.Resource{Stream: name}, err)
 }
 
@@ -59,7 +59,7 @@ func (s service) aboutResource(r *awsapi.Request) (string, error) {
 
 // aboutNewChannel is for the ChannelName of a channel that is to be.
 func (s service) aboutNewChannel(r *awsapi.Request) (string, error) {
-	return channelARNOf(s.realmOf(r), r.Text("ChannelName")), nil
+	return channelARNOf(r.Caller.Realm, r.Text("ChannelName")), nil
 }
 
 // aboutChannel is for ChannelARN.

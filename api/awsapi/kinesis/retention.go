@@ -28,12 +28,8 @@ func (s service) retention(name string, direction broker.RetentionChange, doc st
 			awsapi.CodeResourceInUse, awsapi.CodeResourceNotFound, awsapi.CodeLimitExceeded, awsapi.CodeInvalidArgument,
 		},
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			return nil, s.broker.SetRetention(ctx, name, int(r.Int("RetentionPeriodHours", 0)), direction)
-		},
+		}),
 	}
 }

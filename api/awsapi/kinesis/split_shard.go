@@ -20,11 +20,7 @@ func (s service) splitShard() awsapi.Operation {
 		),
 		Errors:   reshardErrors,
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			text := r.Text("NewStartingHashKey")
 			at, err := stream.ParseHashKey(text)
 			beyond := err != nil
@@ -36,6 +32,6 @@ func (s service) splitShard() awsapi.Operation {
 				return nil, awsapi.InvalidArgument(strings.Replace(awsapi.ErrorOf(err).Message, at.String(), text, 1))
 			}
 			return nil, err
-		},
+		}),
 	}
 }

@@ -15,16 +15,12 @@ func (s service) tagResource() awsapi.Operation {
 		Input:    ofResource("TagResourceInput", shapes.Required("Tags", tagMap, "keys and values")),
 		Errors:   tagErrors,
 		Resource: s.aboutResource,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			of, err := s.resource(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.resource, func(ctx context.Context, r *awsapi.Request, of labeled) (shape.Reply, error) {
 			tags, err := tagsOf(r, of.description)
 			if err != nil {
 				return nil, err
 			}
 			return nil, of.ChangeTags(ctx, tags, nil)
-		},
+		}),
 	}
 }

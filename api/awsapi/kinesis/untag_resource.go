@@ -15,16 +15,12 @@ func (s service) untagResource() awsapi.Operation {
 		Input:    ofResource("UntagResourceInput", shapes.Required("TagKeys", tagKeys, "the tag keys")),
 		Errors:   tagErrors,
 		Resource: s.aboutResource,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			of, err := s.resource(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.resource, func(ctx context.Context, r *awsapi.Request, of labeled) (shape.Reply, error) {
 			keys, err := tagKeysOf(r, of.description)
 			if err != nil {
 				return nil, err
 			}
 			return nil, of.ChangeTags(ctx, nil, keys)
-		},
+		}),
 	}
 }

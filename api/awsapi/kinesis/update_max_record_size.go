@@ -23,7 +23,7 @@ func (s service) updateMaxRecordSize() awsapi.Operation {
 			if !r.Has("StreamARN") {
 				return nil, awsapi.InvalidArgument("StreamARN must be provided.")
 			}
-			name, err := s.streamOfARN(r, r.Text("StreamARN"))
+			name, err := s.streamByARN(r)
 			if err != nil {
 				return nil, err
 			}

@@ -23,11 +23,7 @@ func (s service) updateShardCount() awsapi.Operation {
 		),
 		Errors:   reshardErrors,
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			target := r.Int("TargetShardCount", 0)
 			current, err := s.broker.UpdateShardCount(ctx, name, int(target))
 			if err != nil {
@@ -39,6 +35,6 @@ func (s service) updateShardCount() awsapi.Operation {
 				o.Int("TargetShardCount", target)
 				o.Text("StreamARN", s.broker.StreamARN(name))
 			}, nil
-		},
+		}),
 	}
 }

@@ -25,17 +25,13 @@ func (s service) updateStreamMode() awsapi.Operation {
 		),
 		Errors:   settingErrors,
 		Resource: s.aboutStreamARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.streamOfARN(r, r.Text("StreamARN"))
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.streamByARN, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			wanted := r.Inner("StreamModeDetails").Text("StreamMode") == onDemand
 			warm := int(r.Int("WarmThroughputMiBps", 0))
 			if !wanted && warm > 0 {
 				return nil, onDemandOnly("WarmThroughputMiBps", s.plain(name))
 			}
 			return nil, s.broker.SetStreamMode(ctx, name, wanted, warm)
-		},
+		}),
 	}
 }

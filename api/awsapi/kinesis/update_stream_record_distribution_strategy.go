@@ -19,12 +19,8 @@ func (s service) updateDistribution() awsapi.Operation {
 		),
 		Errors:   settingErrors,
 		Resource: s.aboutStreamARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.streamOfARN(r, r.Text("StreamARN"))
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.streamByARN, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			return nil, s.broker.SetDistribution(ctx, name, r.Text("RecordDistributionStrategy") == autoKeys)
-		},
+		}),
 	}
 }

@@ -16,11 +16,7 @@ func (s service) updateWarmThroughput() awsapi.Operation {
 		Input:    addressed("UpdateStreamWarmThroughputInput", shapes.Required("WarmThroughputMiBps", mibps, "write throughput to keep available")),
 		Errors:   settingErrors,
 		Resource: s.aboutStream,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := s.stream(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: shapes.On(s.stream, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 			info, err := s.broker.SetWarmThroughput(ctx, name, int(r.Int("WarmThroughputMiBps", 0)))
 			if err != nil {
 				return nil, err
@@ -30,7 +26,7 @@ func (s service) updateWarmThroughput() awsapi.Operation {
 				o.Text("StreamName", s.plain(info.Name))
 				warmThroughput(o, &info)
 			}, nil
-		},
+		}),
 	}
 }
 

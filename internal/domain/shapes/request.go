@@ -1,10 +1,37 @@
 package shapes
 
 import (
+	"context"
 	"slices"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 )
+
+// On returns the Handle of an operation that first finds what its request is about. If find fails,
+// the operation returns that error. R is *awsapi.Request, which this package's layer cannot import.
+func On[R, T any](find func(R) (T, error), handle func(context.Context, R, T) (shape.Reply, error)) func(context.Context, R) (shape.Reply, error) {
+	return func(ctx context.Context, r R) (shape.Reply, error) {
+		subject, err := find(r)
+		if err != nil {
+			return nil, err
+		}
+		return handle(ctx, r, subject)
+	}
+}
+
+// ReadText sets *to if the request has the member. An update uses it to keep what the caller left out.
+func ReadText[T ~string](in shape.Struct, name string, to *T) {
+	if in.Has(name) {
+		*to = T(in.Text(name))
+	}
+}
+
+// ReadBool is like ReadText for a boolean.
+func ReadBool(in shape.Struct, name string, to *bool) {
+	if in.Has(name) {
+		*to = in.Bool(name)
+	}
+}
 
 // Texts copies a list of strings. It returns nil if the list is absent or empty.
 func Texts(list shape.Value) (all []string) {

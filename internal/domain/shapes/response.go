@@ -23,6 +23,14 @@ func Page[T any](all []T, limit int64, wanted func(T) bool) (page []T, more bool
 	return page, false
 }
 
+// Empty returns the result of an operation whose response has no members. A nil Reply has no body at all.
+func Empty(err error) (shape.Reply, error) {
+	if err != nil {
+		return nil, err
+	}
+	return func(shape.Out) {}, nil
+}
+
 // WriteText writes a string member, such as the token of the next page, unless it is empty.
 func WriteText(o shape.Out, name, value string) {
 	if value != "" {

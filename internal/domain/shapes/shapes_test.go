@@ -1,8 +1,10 @@
 package shapes
 
 import (
+	"context"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -12,6 +14,7 @@ import (
 
 var request = Structure("Request",
 	Required("Name", Matching(1, 3, Pattern("lower case", "[a-z]+|-")), ""),
+	Optional("Enabled", &shape.Shape{Kind: shape.Boolean}, ""),
 	Optional("Size", Integer(1, 2), ""),
 	Optional("Modes", List(Enum("A", "B"), 0, 2), ""),
 	Optional("Labels", &shape.Shape{Kind: shape.Map, Key: Text(1, 9), Element: Text(0, 9)}, ""),
@@ -99,5 +102,30 @@ func TestWriters(t *testing.T) {
 	const want = `{"NextToken":"t","Labels":{"a\"":"1","b":"2"},"Tags":[{"Key":"a","Value":"1"},{"Key":"b","Value":""}],"None":[]}`
 	if got := string(e.Bytes); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestUpdatesKeepWhatIsLeftOut(t *testing.T) {
+	for body, want := range map[string]string{`{}`: "old true", `{"Name":"","Enabled":false}`: " false"} {
+		name, enabled, in := "old", true, shape.StructOf(request, decode(t, body))
+		ReadText(in, "Name", &name)
+		ReadBool(in, "Enabled", &enabled)
+		if got := name + " " + strconv.FormatBool(enabled); got != want {
+			t.Errorf("%s: got %q, want %q", body, got, want)
+		}
+	}
+}
+
+func TestOn(t *testing.T) {
+	var handled []int
+	handle := On(strconv.Atoi, func(_ context.Context, _ string, n int) (shape.Reply, error) {
+		handled = append(handled, n)
+		return Empty(nil)
+	})
+	if reply, err := handle(t.Context(), "7"); reply == nil || err != nil {
+		t.Errorf("no reply, or %v", err)
+	}
+	if _, err := handle(t.Context(), "seven"); err == nil || !slices.Equal(handled, []int{7}) {
+		t.Errorf("got %v after handling %v", err, handled)
 	}
 }

@@ -81,17 +81,6 @@ func settingsOf(attributes shape.Struct) (s control.Settings, err error) {
 	return s, nil
 }
 
-// onQueue adapts a handler that takes the queue named by QueueARN.
-func onQueue(handle func(context.Context, *awsapi.Request, control.Ref) (shape.Reply, error)) handler {
-	return func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-		ref, err := queueOf(r)
-		if err != nil {
-			return nil, err
-		}
-		return handle(ctx, r, ref)
-	}
-}
-
 type handler = func(context.Context, *awsapi.Request) (shape.Reply, error)
 
 func (a api) describeQueue() awsapi.Operation {
@@ -101,7 +90,7 @@ func (a api) describeQueue() awsapi.Operation {
 		Input:    shapes.Structure("DescribeQueueInput", queueARN),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument},
 		Resource: queueResource,
-		Handle: onQueue(func(ctx context.Context, _ *awsapi.Request, ref control.Ref) (shape.Reply, error) {
+		Handle: shapes.On(queueOf, func(ctx context.Context, _ *awsapi.Request, ref control.Ref) (shape.Reply, error) {
 			q, err := a.queues.Describe(ctx, ref)
 			if err != nil {
 				return nil, err
@@ -118,7 +107,7 @@ func (a api) updateQueue() awsapi.Operation {
 		Input:    shapes.Structure("UpdateQueueInput", queueARN, shapes.Required("QueueAttributes", queueAttributes, "absent attributes stay unchanged")),
 		Errors:   changeErrors,
 		Resource: queueResource,
-		Handle: onQueue(func(ctx context.Context, r *awsapi.Request, ref control.Ref) (shape.Reply, error) {
+		Handle: shapes.On(queueOf, func(ctx context.Context, r *awsapi.Request, ref control.Ref) (shape.Reply, error) {
 			settings, err := settingsOf(r.Inner("QueueAttributes"))
 			if err != nil {
 				return nil, err
@@ -136,7 +125,7 @@ func (a api) deleteQueue() awsapi.Operation {
 		Input:    shapes.Structure("DeleteQueueInput", queueARN),
 		Errors:   []string{awsapi.CodeResourceNotFound, awsapi.CodeInvalidArgument, awsapi.CodeLimitExceeded},
 		Resource: queueResource,
-		Handle: onQueue(func(ctx context.Context, _ *awsapi.Request, ref control.Ref) (shape.Reply, error) {
+		Handle: shapes.On(queueOf, func(ctx context.Context, _ *awsapi.Request, ref control.Ref) (shape.Reply, error) {
 			return nil, a.queues.Delete(ctx, ref)
 		}),
 	}

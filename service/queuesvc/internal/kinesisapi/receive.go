@@ -38,7 +38,7 @@ var (
 
 // onRecords adapts a handler of the data plane.
 func (a api) onRecords(handle func(context.Context, *awsapi.Request, *control.Queue) (shape.Reply, error)) handler {
-	return onQueue(func(ctx context.Context, r *awsapi.Request, ref control.Ref) (shape.Reply, error) {
+	return shapes.On(queueOf, func(ctx context.Context, r *awsapi.Request, ref control.Ref) (shape.Reply, error) {
 		q, err := a.queues.Serving(ctx, ref)
 		if err != nil {
 			return nil, err

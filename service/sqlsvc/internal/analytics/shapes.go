@@ -100,9 +100,7 @@ func (f form) inner(v shape.Struct, member string) (shape.Struct, bool) {
 
 // readText sets *to if the request has the member.
 func (f form) readText(v shape.Struct, member string, to *string) {
-	if v.Has(f.name(member)) {
-		*to = v.Text(f.name(member))
-	}
+	shapes.ReadText(v, f.name(member), to)
 }
 
 func (f form) readRole(v shape.Struct, member string, to *string) {

@@ -46,13 +46,7 @@ func tagOperation(op awsapi.Operation, handle func(context.Context, *awsapi.Requ
 		k, err := taggedKey(r)
 		return k.ARN(), err
 	}
-	op.Handle = func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-		k, err := taggedKey(r)
-		if err != nil {
-			return nil, err
-		}
-		return handle(ctx, r, k)
-	}
+	op.Handle = shapes.On(taggedKey, handle)
 	return op
 }
 

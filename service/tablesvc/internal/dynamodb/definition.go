@@ -206,9 +206,7 @@ func setSettings(t *store.Table, in shape.Struct) error {
 	if in.Inner("StreamSpecification").Bool("StreamEnabled") {
 		return attr.Invalidf("Runnel does not support DynamoDB Streams (StreamSpecification). Send changes to a Kinesis stream with EnableKinesisStreamingDestination.")
 	}
-	if in.Has("DeletionProtectionEnabled") {
-		t.Protected = in.Bool("DeletionProtectionEnabled")
-	}
+	shapes.ReadBool(in, "DeletionProtectionEnabled", &t.Protected)
 	if in.Has("BillingMode") {
 		t.OnDemand = in.Text("BillingMode") == billingOnDemand
 	}
