@@ -46,7 +46,7 @@ func TestGoldenRows(t *testing.T) {
 		page, err := n.KV.Scan(t.Context(), Partition, kv.Query{})
 		n.Must(err)
 		if rows := page.Items; len(rows) != 4 || string(rows[0].Key) != "changes" || rows[0].Counter() != 1 || rows[2].Counter() != 1 {
-			t.Fatalf("stored %q", rows)
+			t.Fatalf("stored %+v", rows)
 		}
 		d, count, s := page.Items[1], page.Items[2], page.Items[3]
 		got = fmt.Sprintf("%s\n%s\n%s\n%s\n%s\n", s.Key, s.Value, d.Key, d.Value, count.Key)
