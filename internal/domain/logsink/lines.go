@@ -20,19 +20,20 @@ type Lines struct {
 func (l *Lines) Write(b []byte) (int, error) {
 	l.partial = append(l.partial, b...)
 	for rest := l.partial; ; {
-		line, after, complete := bytes.Cut(rest, []byte("\n"))
+		line, _, complete := bytes.Cut(rest[:min(len(rest), MaxLineBytes+1)], []byte("\n"))
 		if len(line) > MaxLineBytes {
 			cut := MaxLineBytes
 			for cut > MaxLineBytes-utf8.UTFMax && !utf8.RuneStart(rest[cut]) {
 				cut--
 			}
-			line, after = rest[:cut], rest[cut:]
-		} else if !complete {
+			line, rest = rest[:cut], rest[cut:]
+		} else if complete {
+			rest = rest[len(line)+1:]
+		} else {
 			l.partial = append(l.partial[:0], rest...)
 			return len(b), nil
 		}
 		l.emit(line)
-		rest = after
 	}
 }
 

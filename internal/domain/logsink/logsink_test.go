@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestNilSinksDiscard(t *testing.T) {
@@ -34,5 +35,16 @@ func TestLinesDoNotDependOnWriteBoundaries(t *testing.T) {
 		if !slices.Equal(got, want) || total != len(output)-strings.Count(output, "\n") {
 			t.Errorf("writes of %d bytes: got %.20q, %d bytes", size, got, total)
 		}
+	}
+}
+
+// A WebAssembly module can pass all its memory to one Write, which its timeout cannot interrupt.
+func TestHugeWriteTakesLinearTime(t *testing.T) {
+	const want = 8 << 10
+	lines, began := 0, time.Now()
+	l := Lines{Emit: func(string, int) { lines++ }}
+	_, _ = l.Write(append(make([]byte, want*MaxLineBytes, want*MaxLineBytes+1), '\n'))
+	if took := time.Since(began); lines != want || took > 10*time.Second {
+		t.Errorf("%d lines in %v, want %d", lines, took, want)
 	}
 }
