@@ -62,11 +62,14 @@ func (b *Broker) Heartbeat(ctx context.Context, name, group string, beat Heartbe
 	return b.coordinator.Heartbeat(ctx, name, group, beat)
 }
 
+// GroupCreator is the ID of the member that CreateConsumerGroup adds for a moment.
+const GroupCreator = "creator"
+
 // CreateConsumerGroup creates a consumer group that starts at from, unless it exists. After a lost call,
 // the group may have a member for MinGroupSession, during which it cannot be reset. Errors are those of Heartbeat.
 func (b *Broker) CreateConsumerGroup(ctx context.Context, name, group string, from From) error {
 	// Released coordinators create a group only when a member joins.
-	beat := Heartbeat{Member: "creator", Session: MinGroupSession, Start: from}
+	beat := Heartbeat{Member: GroupCreator, Session: MinGroupSession, Start: from}
 	if _, err := b.Heartbeat(ctx, name, group, beat); err != nil {
 		return err
 	}

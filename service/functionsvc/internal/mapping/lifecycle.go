@@ -9,7 +9,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
@@ -35,7 +34,7 @@ func (r *Registry) Create(ctx context.Context, caller *auth.Caller, spec Spec) (
 	if err := cmp.Or(tagErr, r.bind(ctx, caller, m)); err != nil {
 		return nil, err
 	}
-	err := r.createGroup(ctx, m, from)
+	err := r.broker.CreateConsumerGroup(ctx, m.Stream, m.Group(), from)
 	if err == nil {
 		_, err = r.rows.Create(ctx, stream.Realm{}, m.UUID, m)
 	}
@@ -87,20 +86,7 @@ func (r *Registry) RestoreGroup(ctx context.Context, arn string) error {
 	if m.Start == Latest {
 		from.TimestampMs = m.CreatedMs
 	}
-	return r.createGroup(ctx, m, from)
-}
-
-const creator = "creator"
-
-// createGroup joins and leaves, because only a heartbeat can create a consumer group.
-func (r *Registry) createGroup(ctx context.Context, m *Mapping, from stream.From) error {
-	beat := broker.Heartbeat{Member: creator, Session: broker.MinGroupSession, Start: from}
-	if _, err := r.broker.Heartbeat(ctx, m.Stream, m.Group(), beat); err != nil {
-		return err
-	}
-	beat.Leave = true
-	_, _ = r.broker.Heartbeat(ctx, m.Stream, m.Group(), beat) // otherwise the session expires
-	return nil
+	return r.broker.CreateConsumerGroup(ctx, m.Stream, m.Group(), from)
 }
 
 func (r *Registry) deleteGroup(ctx context.Context, m *Mapping) error {

@@ -112,7 +112,7 @@ func (r *Registry) Progress(ctx context.Context, m *Mapping) (Progress, error) {
 			p.LastResult, p.LastResultMs = ResultProblem+gapText, gapMs
 		}
 	}
-	if slices.ContainsFunc(group.Members, func(g broker.GroupMember) bool { return g.ID != creator && g.Label != m.MemberLabel() }) {
+	if slices.ContainsFunc(group.Members, func(g broker.GroupMember) bool { return g.ID != broker.GroupCreator && g.Label != m.MemberLabel() }) {
 		if p.Transition = "Updating"; !m.Enabled {
 			p.Transition = "Disabling"
 		}
