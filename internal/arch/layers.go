@@ -24,6 +24,7 @@ var layers = [][]string{
 	{"broker/metadata"},
 	{"raftlog"},
 	{"storage", "internal/domain/envelope"},
+	{"internal/domain/crawler"},
 	{"internal/domain/principal"},
 	{"auth", "keyring", "proto"},
 	{"internal"},
@@ -38,6 +39,7 @@ var misplaced = map[string]string{
 	"internal/testkit/simcluster":  "it runs whole brokers for the simulations of several folders, and outside internal/ its names would be frozen",
 	"internal/domain/envelope":     "kv and the services share it, it needs keyring, and outside internal/ its names would be frozen",
 	"internal/domain/principal":    "api and the services share it, it needs auth, and outside internal/ its names would be frozen",
+	"internal/domain/crawler":      "api and the services share it, it needs principal, and outside internal/ its names would be frozen",
 	"broker/metadata":              "the metadata group also holds the topology, which cluster needs, and its import path is released",
 	"broker/placement":             "it also places replicas and leaders for cluster, and its import path is released",
 }

@@ -26,6 +26,15 @@ func ReadText[T ~string](in shape.Struct, name string, to *T) {
 	}
 }
 
+// ReadTags copies the member Tags, a list of Key and Value. The result is never nil.
+func ReadTags(in shape.Struct) map[string]string {
+	tags := map[string]string{}
+	for _, tag := range in.List("Tags") {
+		tags[tag.Text("Key")] = tag.Text("Value")
+	}
+	return tags
+}
+
 // ReadBool is like ReadText for a boolean.
 func ReadBool(in shape.Struct, name string, to *bool) {
 	if in.Has(name) {

@@ -47,7 +47,7 @@ func (a *api) tagOperations() []awsapi.Operation {
 		Name: "TagResource", Route: "POST /tags/{ResourceARN}", Doc: "Adds or replaces tags of a workgroup.",
 		Input: input(resourceARN, required("Tags", tagList, "the tags")),
 	}, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
-		return empty, a.groups.Tag(ctx, r.Caller.Realm, name, readTags(r), nil)
+		return empty, a.groups.Tag(ctx, r.Caller.Realm, name, shapes.ReadTags(r.Struct), nil)
 	}), tagOperation(awsapi.Operation{
 		Name: "UntagResource", Route: "DELETE /tags/{ResourceARN}", Doc: "Removes tags from a workgroup.",
 		Input: input(resourceARN, required("TagKeys", list(identifier, 0, 50), "the tags' names")),
@@ -60,12 +60,4 @@ func (a *api) tagOperations() []awsapi.Operation {
 		g, err := a.groups.Get(ctx, r.Caller.Realm, name)
 		return func(o shape.Out) { shapes.WriteTags(o, g.Tags) }, err
 	})}
-}
-
-func readTags(r *awsapi.Request) map[string]string {
-	tags := map[string]string{}
-	for _, tag := range r.List("Tags") {
-		tags[tag.Text("Key")] = tag.Text("Value")
-	}
-	return tags
 }

@@ -110,7 +110,7 @@ func (a *api) createWorkGroup(ctx context.Context, r *awsapi.Request) (shape.Rep
 	if g.Name == "." || g.Name == ".." {
 		return nil, invalid("A workgroup cannot be named %q, because no URL path could name it.", g.Name)
 	}
-	if g.Tags = readTags(r); len(g.Tags) > 0 {
+	if g.Tags = shapes.ReadTags(r.Struct); len(g.Tags) > 0 {
 		if err := r.Authorize("athena:TagResource", workgroup.ARN(r.Caller.Realm, g.Name)); err != nil {
 			return nil, err
 		}

@@ -28,7 +28,7 @@ func (s api) create() awsapi.Operation {
 			if err := f.readDefinition(r.Struct, &d); err != nil {
 				return nil, err
 			}
-			a, err := s.manager.Create(ctx, r.Authorize, keyOf(r), d, readTags(r))
+			a, err := s.manager.Create(ctx, r.Authorize, keyOf(r), d, shapes.ReadTags(r.Struct))
 			if err != nil {
 				return nil, err
 			}

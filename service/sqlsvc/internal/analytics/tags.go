@@ -19,14 +19,6 @@ var (
 	applicationARN = regexp.MustCompile(`^arn:[a-z-]+:kinesisanalytics:([a-z0-9-]+):(\d{12}):application/([\w.-]{1,128})$`)
 )
 
-func readTags(r *awsapi.Request) map[string]string {
-	tags := map[string]string{}
-	for _, tag := range r.List("Tags") {
-		tags[tag.Text("Key")] = tag.Text("Value")
-	}
-	return tags
-}
-
 func taggedKey(r *awsapi.Request) (app.Key, error) {
 	arn := r.Text("ResourceARN")
 	m := applicationARN.FindStringSubmatch(arn)
@@ -57,7 +49,7 @@ func (s api) tag() awsapi.Operation {
 		Input:  structure(taggedMember, shapes.Required("Tags", shapes.List(tagShape, 1, 200), "the tags")),
 		Errors: []string{awsapi.CodeResourceInUse, codeTooManyTags},
 	}, func(ctx context.Context, r *awsapi.Request, k app.Key) (shape.Reply, error) {
-		return nil, s.manager.Tag(ctx, k, readTags(r), nil)
+		return nil, s.manager.Tag(ctx, k, shapes.ReadTags(r.Struct), nil)
 	})
 }
 

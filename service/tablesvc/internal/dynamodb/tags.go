@@ -32,11 +32,7 @@ var tagRules = tags.Rules{
 }
 
 func (c call) addTags(t *store.Table) (err error) {
-	set := map[string]string{}
-	for _, tag := range c.List("Tags") {
-		set[tag.Text("Key")] = tag.Text("Value")
-	}
-	t.Tags, err = tagRules.Apply(t.Tags, set, nil)
+	t.Tags, err = tagRules.Apply(t.Tags, shapes.ReadTags(c.Struct), nil)
 	return err
 }
 
