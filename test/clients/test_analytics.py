@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import pathlib
 import re
+import runpy
 
 import pytest
 from analytics import (
@@ -58,17 +59,16 @@ def rejected(code, text):
 def test_every_member_of_the_model_is_declared(user):
     """The reference page is generated from the declarations, and an undeclared member would be ignored silently."""
     page = (DOCS / f"analytics-v{user.version}-api.md").read_text()
-    sections = dict(section.split("\n", 1) for section in page.split("\n## ")[1:])
+    sections = runpy.run_path(DOCS.parent / "test/drift/drift.py")["read_reference"](page)
     assert len(sections) == {1: 20, 2: 22}[user.version]
 
-    def check(shape, section):
+    def check(shape, declared, prefix=""):
         if shape.type_name == "list":
-            check(shape.member, section)
+            check(shape.member, declared, prefix)
         for name, member in getattr(shape, "members", {}).items():
-            line = re.search(rf"\b{name}\b.*", section)
-            assert line, f"{shape.name}.{name}"
-            if "not supported" not in line.group():
-                check(member, section)
+            assert prefix + name in declared, f"{shape.name}.{name}"
+            if not re.search(f"- Not supported: .*`{name}`", page):
+                check(member, declared, f"{prefix}{name}.")
 
     model, unchecked = user.api.meta.service_model, user.node.client("kinesisanalyticsv2")
     for method, operation in user.api.meta.method_to_api_mapping.items():

@@ -10,6 +10,7 @@ import gzip
 import json
 import re
 import sys
+import textwrap
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -26,8 +27,8 @@ REFERENCES = {
     "glue": ["glue-api.md"],
     "lambda": ["functions/api.md"],
 }
-ROW = re.compile(r"\| `([^`]+)`[^|]*\| (\w+) \| (.*?) \| ")
-ENUM = re.compile(r"[^\s`,]+(, [^\s`,]+)*")
+ITEM = re.compile(r"^- (.*)\n((?:  .*\n)*)", re.MULTILINE)  # a list item and the items below it
+MEMBER = re.compile(r"`(\w+)`(?:\\\*)? \((.*?)\)(?:: .*)?")
 
 Model = dict[str, Any]
 Members = dict[str, set[str]]  # enum values by member path; empty if any value is accepted
@@ -39,15 +40,43 @@ class Gap(NamedTuple):
     name: str = ""
 
 
+def read_sections(page: str) -> dict[str, str]:
+    """Returns the text below each heading of a page. A shared structure's heading keeps one #."""
+    sections = (section.partition("\n") for section in page.split("\n##")[1:])
+    return {heading.strip(): body + "\n" for heading, _, body in sections}
+
+
+def read_members(sections: dict[str, str], text: str, outer: tuple[str, ...] = ()) -> Iterator[tuple[str, set[str]]]:
+    """Yields the path and enum values of each member in a list, and follows the links to what is shared."""
+    for line, below in ITEM.findall(text):
+        names = re.findall(r"`(\w+)`", line)
+        if line.startswith("Not supported"):
+            yield from ((name, set()) for name in names)
+        elif line.startswith("[Common]"):
+            common = [item for item in ITEM.finditer(sections["Common members"]) if item[1].split("`")[1] in names]
+            yield from read_members(sections, "".join(item[0] for item in common), outer)
+        elif member := MEMBER.fullmatch(line):
+            name, kind = member.groups()
+            enum, link = re.search(r"\benum (.*)", kind), re.search(r"\[([\w-]+)\]\(#(?!long-patterns)", kind)
+            yield name, set(enum[1].split(", ")) if enum else set()
+            if not link:
+                inner = read_members(sections, textwrap.dedent(below), outer)
+            elif link[1] in outer:
+                continue
+            else:
+                inner = read_members(sections, sections["# " + link[1]], (*outer, link[1]))
+            yield from ((f"{name}.{path}", values) for path, values in inner)
+        else:
+            raise ValueError(f"cannot read the member {line!r}")
+
+
 def read_reference(text: str) -> dict[str, Members]:
-    """Returns the request members of each operation in a generated reference."""
-    operations: dict[str, Members] = {}
-    for section in text.split("\n## ")[1:]:
-        members = operations[section.split()[0]] = {}
-        for path, _, constraints in ROW.findall(section):
-            last = constraints.split("; ")[-1]
-            members[path.replace("[]", "")] = set(last.split(", ")) if ENUM.fullmatch(last) else set()
-    return operations
+    """Returns the request members of each operation in one or more generated references."""
+    return {
+        heading: dict(read_members(sections, body))
+        for sections in map(read_sections, text.split("\n# "))
+        for heading, body in sections.items() if " " not in heading
+    }
 
 
 def read_model(packages: Path, service: str) -> Model:
