@@ -48,8 +48,9 @@ func TestMisplacedPackages(t *testing.T) {
 	needed := map[string]bool{}
 	for _, p := range packages(t) {
 		for _, imp := range p.Imports {
-			if imported, mine := ours(imp); mine && !mayImport(folder(p.rel()), folder(imported)) {
-				needed[p.rel()], needed[imported] = true, true
+			if imported, mine := ours(imp); mine {
+				needed[p.rel()] = needed[p.rel()] || !mayImport(folder(p.rel()), imported)
+				needed[imported] = needed[imported] || !mayImport(p.rel(), folder(imported))
 			}
 		}
 	}
