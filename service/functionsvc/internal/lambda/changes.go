@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/control"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/service/internal/lake"
@@ -26,7 +27,7 @@ func (a *API) changes() []awsapi.Operation {
 		Doc: "Creates a function from a zip file. It is active when the call returns.", Notes: []string{"The call " + needsUpload},
 		Input: structure("CreateFunctionRequest", byName, members{
 			{Name: "Code", Shape: structure("FunctionCode", codeSource), Required: true},
-			{Name: "PackageType", Shape: enum("Zip")},
+			{Name: "PackageType", Shape: shapes.Enum("Zip")},
 			{Name: "Tags", Shape: tagMap, Doc: "needs `lambda:TagResource`"},
 		}, settings, codeOptions, unsupported(anyText, "CodeSigningConfigArn"), unsupported(anyObject, "TenancyConfig")),
 		Errors: []string{codeInvalid, codeConflict, codeStorage},
@@ -49,7 +50,7 @@ func (a *API) changes() []awsapi.Operation {
 
 func (a *API) create(ctx context.Context, r *awsapi.Request, ref store.Ref) (shape.Reply, error) {
 	c, err := readSettings(r.Struct, ref)
-	if c.Tags = readMap(r.Get("Tags")); err == nil && len(c.Tags) > 0 {
+	if c.Tags = shapes.TextMap(r.Get("Tags")); err == nil && len(c.Tags) > 0 {
 		err = r.Authorize("lambda:TagResource", ref.ARN())
 	}
 	if err != nil {
@@ -110,7 +111,7 @@ func readSettings(in shape.Struct, ref store.Ref) (control.Change, error) {
 		TimeoutSeconds: optionalInt(in, "Timeout"), MemoryMiB: optionalInt(in, "MemorySize"), ScratchMiB: optionalInt(in.Inner("EphemeralStorage"), "Size"),
 	}
 	if in.Has("Environment") {
-		c.Environment = readMap(in.Inner("Environment").Get("Variables"))
+		c.Environment = shapes.TextMap(in.Inner("Environment").Get("Variables"))
 	}
 	if group := in.Inner("LoggingConfig").Text("LogGroup"); group != "" && group != logGroup(ref) {
 		return c, invalid(`Runnel does not support a custom LoggingConfig.LogGroup. Read the output with "runnel function logs".`)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 
@@ -18,7 +19,7 @@ func (a *API) concurrency() []awsapi.Operation {
 			Name: "PutFunctionConcurrency", Route: "PUT /2017-10-31" + path, Errors: []string{codeNotFound},
 			Doc:   "Limits a function's concurrent invocations. A limit of 0 throttles all of them.",
 			Notes: []string{"The limit applies to each node separately, and reserves no capacity."},
-			Input: structure("PutFunctionConcurrencyRequest", byName, members{{Name: concurrencyMember, Shape: number(0, shape.NoMax), Required: true}}),
+			Input: structure("PutFunctionConcurrencyRequest", byName, members{{Name: concurrencyMember, Shape: shapes.Integer(0, shape.NoMax), Required: true}}),
 			Handle: named(func(ctx context.Context, r *awsapi.Request, ref store.Ref) (shape.Reply, error) {
 				limit := optionalInt(r.Struct, concurrencyMember)
 				return reservedConcurrency(limit), a.Control.SetConcurrency(ctx, ref, limit)

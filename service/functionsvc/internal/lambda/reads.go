@@ -33,7 +33,7 @@ func (a *API) reads() []awsapi.Operation {
 			Name: "ListFunctions", Route: "GET " + functionsPath, Resource: awsapi.WholeAccount, Handle: a.list, Errors: []string{codeInvalid},
 			Doc:   "Lists the uploaded functions of the caller's account and region, ordered by name.",
 			Notes: []string{"`Environment` is included only if the caller may call `GetFunctionConfiguration` for that function."},
-			Input: structure("ListFunctionsRequest", paging, members{{Name: "FunctionVersion", Shape: enum("ALL")}}, unsupported(anyText, "MasterRegion")),
+			Input: structure("ListFunctionsRequest", paging, members{{Name: "FunctionVersion", Shape: shapes.Enum("ALL")}}, unsupported(anyText, "MasterRegion")),
 		},
 	}
 }
@@ -80,7 +80,7 @@ func (a *API) describe(r *awsapi.Request, f *store.Function) shape.Reply {
 			e := awsapi.ErrorOf(tagsErr)
 			o.Struct("TagsError", errorDetail(e.Code, e.Message))
 		} else if len(f.Tags) > 0 {
-			writeMap(o, "Tags", f.Tags)
+			shapes.WriteMap(o, "Tags", f.Tags)
 		}
 	}
 }
@@ -149,7 +149,7 @@ func configuration(f *store.Function, arnSuffix string) shape.Reply {
 		}
 		o.Text("State", "Active")
 		if f.Environment != nil {
-			o.Struct("Environment", func(o shape.Out) { writeMap(o, "Variables", f.Environment) })
+			o.Struct("Environment", func(o shape.Out) { shapes.WriteMap(o, "Variables", f.Environment) })
 		}
 	}
 }

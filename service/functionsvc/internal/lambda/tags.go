@@ -16,7 +16,7 @@ func (a *API) tags() []awsapi.Operation {
 	operation := func(name, method string, status int, doc string, input members, handle handler) awsapi.Operation {
 		return awsapi.Operation{
 			Name: name, Route: method + " /2017-03-31/tags/{Resource}", Status: status, Doc: doc, Handle: handle, Errors: []string{codeInvalid, codeNotFound},
-			Input: structure(name+"Request", members{{Name: "Resource", Shape: text(1, 256), Required: true, Doc: "the ARN of a function or an event source mapping"}}, input),
+			Input: structure(name+"Request", members{{Name: "Resource", Shape: shapes.Text(1, 256), Required: true, Doc: "the ARN of a function or an event source mapping"}}, input),
 			Resource: func(r *awsapi.Request) (string, error) {
 				arn, _, err := taggedResource(r)
 				return arn, err
@@ -26,7 +26,7 @@ func (a *API) tags() []awsapi.Operation {
 	return []awsapi.Operation{
 		operation("TagResource", "POST", http.StatusNoContent, "Adds or replaces tags. A resource has at most 50.", members{{Name: "Tags", Shape: tagMap, Required: true}},
 			func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-				return nil, a.changeTags(ctx, r, readMap(r.Get("Tags")), nil)
+				return nil, a.changeTags(ctx, r, shapes.TextMap(r.Get("Tags")), nil)
 			}),
 		operation("UntagResource", "DELETE", http.StatusNoContent, "Removes tags.", members{{Name: "tagKeys", Shape: texts, Required: true}},
 			func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
@@ -65,9 +65,9 @@ func (a *API) listTags(ctx context.Context, r *awsapi.Request) (shape.Reply, err
 		return nil, err
 	case function == nil:
 		m, err := a.Mappings.Get(ctx, arn)
-		return func(o shape.Out) { writeMap(o, "Tags", m.Tags) }, err
+		return func(o shape.Out) { shapes.WriteMap(o, "Tags", m.Tags) }, err
 	default:
 		f, err := a.Store.Get(ctx, *function)
-		return func(o shape.Out) { writeMap(o, "Tags", f.Tags) }, err
+		return func(o shape.Out) { shapes.WriteMap(o, "Tags", f.Tags) }, err
 	}
 }

@@ -34,7 +34,7 @@ func (r *Registry) Operations() []awsapi.Operation {
 		Errors: []string{invalidValue, conflict}, Resource: awsapi.WholeAccount, Handle: r.serveCreate,
 	}, {
 		Name: "GetEventSourceMapping", Doc: "Returns a mapping and its last result.",
-		Route: "GET " + route + "/{UUID}", BindURI: true, Input: structure("GetEventSourceMappingRequest", idMember),
+		Route: "GET " + route + "/{UUID}", BindURI: true, Input: shapes.Structure("GetEventSourceMappingRequest", idMember),
 		Errors: []string{notFound}, Resource: resource, Handle: r.serveGet,
 	}, {
 		Name: "ListEventSourceMappings", Doc: "Lists mappings, optionally filtered by function or stream.",
@@ -47,7 +47,7 @@ func (r *Registry) Operations() []awsapi.Operation {
 		Errors: []string{invalidValue, conflict, notFound}, Resource: resource, Handle: r.serveUpdate,
 	}, {
 		Name: "DeleteEventSourceMapping", Doc: "Deletes a mapping and its checkpoints.",
-		Route: "DELETE " + route + "/{UUID}", Status: http.StatusAccepted, BindURI: true, Input: structure("DeleteEventSourceMappingRequest", idMember),
+		Route: "DELETE " + route + "/{UUID}", Status: http.StatusAccepted, BindURI: true, Input: shapes.Structure("DeleteEventSourceMappingRequest", idMember),
 		Errors: []string{notFound}, Resource: resource, Handle: r.serveDelete,
 	}}
 }

@@ -7,25 +7,12 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/filter"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 
 const reportFailures = "ReportBatchItemFailures"
-
-func structure(name string, members ...shape.Member) *shape.Shape {
-	return &shape.Shape{Kind: shape.Structure, Name: name, Members: members}
-}
-
-func text(low, high int64) *shape.Shape {
-	return &shape.Shape{Kind: shape.String, Bounds: shape.Between(low, high)}
-}
-
-func integer(low, high int64) *shape.Shape {
-	return &shape.Shape{Kind: shape.Integer, Bounds: shape.Between(low, high)}
-}
-
-func enum(values ...string) *shape.Shape { return &shape.Shape{Kind: shape.String, Enum: values} }
 
 func list(element *shape.Shape) *shape.Shape { return &shape.Shape{Kind: shape.List, Element: element} }
 
@@ -36,26 +23,26 @@ func unsupported(name string, s *shape.Shape) shape.Member {
 var (
 	boolean  = &shape.Shape{Kind: shape.Boolean}
 	document = &shape.Shape{Kind: shape.Document}
-	anyText  = text(0, 10_000)
-	idMember = shape.Member{Name: "UUID", Shape: text(36, 36), Required: true}
+	anyText  = shapes.Text(0, 10_000)
+	idMember = shape.Member{Name: "UUID", Shape: shapes.Text(36, 36), Required: true}
 
 	settingsMembers = []shape.Member{
 		{Name: "Enabled", Shape: boolean, Doc: "true by default"},
-		{Name: "BatchSize", Shape: integer(0, 10_000), Doc: "100 by default, or if it is 0"},
-		{Name: "MaximumBatchingWindowInSeconds", Shape: integer(0, 300)},
-		{Name: "ParallelizationFactor", Shape: integer(1, maxLanes)},
-		{Name: "MaximumRetryAttempts", Shape: integer(Unlimited, 10_000), Doc: "-1, the default, sets no limit"},
-		{Name: "MaximumRecordAgeInSeconds", Shape: integer(Unlimited, 604_800), Doc: "at least 60; -1, the default, sets no limit"},
+		{Name: "BatchSize", Shape: shapes.Integer(0, 10_000), Doc: "100 by default, or if it is 0"},
+		{Name: "MaximumBatchingWindowInSeconds", Shape: shapes.Integer(0, 300)},
+		{Name: "ParallelizationFactor", Shape: shapes.Integer(1, maxLanes)},
+		{Name: "MaximumRetryAttempts", Shape: shapes.Integer(Unlimited, 10_000), Doc: "-1, the default, sets no limit"},
+		{Name: "MaximumRecordAgeInSeconds", Shape: shapes.Integer(Unlimited, 604_800), Doc: "at least 60; -1, the default, sets no limit"},
 		{Name: "BisectBatchOnFunctionError", Shape: boolean},
-		{Name: "FunctionResponseTypes", Shape: list(enum(reportFailures))},
-		{Name: "FilterCriteria", Shape: structure("FilterCriteria",
-			shape.Member{Name: "Filters", Shape: list(structure("Filter", shape.Member{Name: "Pattern", Shape: text(0, filter.MaxPatternLength)}))})},
-		{Name: "DestinationConfig", Shape: structure("DestinationConfig",
-			shape.Member{Name: "OnFailure", Shape: structure("OnFailure", shape.Member{Name: "Destination", Shape: text(0, 350), Doc: "the ARN of a bucket"})},
+		{Name: "FunctionResponseTypes", Shape: list(shapes.Enum(reportFailures))},
+		{Name: "FilterCriteria", Shape: shapes.Structure("FilterCriteria",
+			shape.Member{Name: "Filters", Shape: list(shapes.Structure("Filter", shape.Member{Name: "Pattern", Shape: shapes.Text(0, filter.MaxPatternLength)}))})},
+		{Name: "DestinationConfig", Shape: shapes.Structure("DestinationConfig",
+			shape.Member{Name: "OnFailure", Shape: shapes.Structure("OnFailure", shape.Member{Name: "Destination", Shape: shapes.Text(0, 350), Doc: "the ARN of a bucket"})},
 			unsupported("OnSuccess", document))},
-		unsupported("TumblingWindowInSeconds", integer(0, 900)),
+		unsupported("TumblingWindowInSeconds", shapes.Integer(0, 900)),
 		unsupported("KMSKeyArn", anyText),
-		unsupported("MetricsConfig", structure("EventSourceMappingMetricsConfig", shape.Member{Name: "Metrics", Shape: list(anyText)})),
+		unsupported("MetricsConfig", shapes.Structure("EventSourceMappingMetricsConfig", shape.Member{Name: "Metrics", Shape: list(anyText)})),
 		unsupported("LoggingConfig", document),
 		unsupported("ScalingConfig", document),
 		unsupported("SourceAccessConfigurations", list(document)),
@@ -65,23 +52,23 @@ var (
 		unsupported("ProvisionedPollerConfig", document),
 	}
 
-	createInput = structure("CreateEventSourceMappingRequest", slices.Concat([]shape.Member{
-		{Name: "FunctionName", Shape: text(1, 256), Required: true},
+	createInput = shapes.Structure("CreateEventSourceMappingRequest", slices.Concat([]shape.Member{
+		{Name: "FunctionName", Shape: shapes.Text(1, 256), Required: true},
 		{Name: "EventSourceArn", Shape: anyText, Doc: "the ARN of a stream or of a registered consumer"},
-		{Name: "StartingPosition", Shape: enum(TrimHorizon, Latest, AtTimestamp)},
+		{Name: "StartingPosition", Shape: shapes.Enum(TrimHorizon, Latest, AtTimestamp)},
 		{Name: "StartingPositionTimestamp", Shape: &shape.Shape{Kind: shape.Timestamp}},
-		{Name: "Tags", Shape: &shape.Shape{Kind: shape.Map, Key: text(1, 128), Element: text(0, 256)}},
+		{Name: "Tags", Shape: &shape.Shape{Kind: shape.Map, Key: shapes.Text(1, 128), Element: shapes.Text(0, 256)}},
 	}, settingsMembers, []shape.Member{
 		unsupported("Topics", list(anyText)), unsupported("Queues", list(anyText)), unsupported("SelfManagedEventSource", document),
 	})...)
 
-	updateInput = structure("UpdateEventSourceMappingRequest", append([]shape.Member{idMember, {Name: "FunctionName", Shape: text(1, 256)}}, settingsMembers...)...)
+	updateInput = shapes.Structure("UpdateEventSourceMappingRequest", append([]shape.Member{idMember, {Name: "FunctionName", Shape: shapes.Text(1, 256)}}, settingsMembers...)...)
 
-	listInput = structure("ListEventSourceMappingsRequest",
+	listInput = shapes.Structure("ListEventSourceMappingsRequest",
 		shape.Member{Name: "EventSourceArn", Shape: anyText},
-		shape.Member{Name: "FunctionName", Shape: text(1, 256)},
+		shape.Member{Name: "FunctionName", Shape: shapes.Text(1, 256)},
 		shape.Member{Name: "Marker", Shape: anyText},
-		shape.Member{Name: "MaxItems", Shape: integer(1, 10_000), Doc: "a page has at most 100"})
+		shape.Member{Name: "MaxItems", Shape: shapes.Integer(1, 10_000), Doc: "a page has at most 100"})
 )
 
 // rejectUnsupported accepts empty values, which Terraform sends for arguments that are not set.
@@ -141,9 +128,7 @@ func configuration(m *Mapping, p Progress) shape.Reply {
 		o.Text("State", cmp.Or(p.Transition, m.State()))
 		o.Text("StateTransitionReason", "User action")
 		o.Time("LastModified", m.ModifiedMs)
-		if p.LastResult != "" {
-			o.Text("LastProcessingResult", p.LastResult)
-		}
+		shapes.WriteText(o, "LastProcessingResult", p.LastResult)
 		o.Text("StartingPosition", m.Start)
 		if m.Start == AtTimestamp {
 			o.Time("StartingPositionTimestamp", m.StartMs)
@@ -167,9 +152,7 @@ func writeSettings(o shape.Out, s *Settings) {
 	}
 	o.Struct("DestinationConfig", func(o shape.Out) {
 		o.Struct("OnFailure", func(o shape.Out) {
-			if s.OnFailure != "" {
-				o.Text("Destination", s.OnFailure)
-			}
+			shapes.WriteText(o, "Destination", s.OnFailure)
 		})
 	})
 	if len(s.Filters) > 0 {

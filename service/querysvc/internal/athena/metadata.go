@@ -40,8 +40,8 @@ func authorizeGlue(r *awsapi.Request, action, database, table string) error {
 
 func (a *api) metadataOperations() []awsapi.Operation {
 	const databases = "GET /data-catalogs/{CatalogName}/databases"
-	source := required("CatalogName", text(1, 256), "must be `AwsDataCatalog`")
-	database := required("DatabaseName", text(1, 255), "the database")
+	source := shapes.Required("CatalogName", shapes.Text(1, 256), "must be `AwsDataCatalog`")
+	database := shapes.Required("DatabaseName", shapes.Text(1, 255), "the database")
 	notFound := []string{codeMetadata}
 	return []awsapi.Operation{{
 		Name: "ListDataCatalogs", Route: "GET /data-catalogs", Doc: "Lists the only catalog, `AwsDataCatalog`.",
@@ -53,7 +53,7 @@ func (a *api) metadataOperations() []awsapi.Operation {
 		},
 	}, {
 		Name: "GetDataCatalog", Route: "GET /data-catalogs/{Name}", Doc: "Returns the catalog.",
-		Input: input(required("Name", source.Shape, source.Doc)), Resource: catalogARN,
+		Input: input(shapes.Required("Name", source.Shape, source.Doc)), Resource: catalogARN,
 		Handle: func(_ context.Context, r *awsapi.Request) (shape.Reply, error) {
 			return func(o shape.Out) { o.Struct("DataCatalog", describeCatalog("Name")) }, checkCatalog(r.Text("Name"))
 		},
@@ -65,11 +65,11 @@ func (a *api) metadataOperations() []awsapi.Operation {
 		Input: input(source, database), Errors: notFound, Resource: catalogARN, Handle: a.getDatabase,
 	}, {
 		Name: "ListTableMetadata", Route: databases + "/{DatabaseName}/tables", Doc: "Lists the tables of a database. It also needs `glue:GetTables`.",
-		Input:  input(source, database, optional("Expression", text(0, 256), "a regular expression for whole table names; `*` alone stands for `.*`"), nextToken, maxResults(1, maxListItems)),
+		Input:  input(source, database, shapes.Optional("Expression", shapes.Text(0, 256), "a regular expression for whole table names; `*` alone stands for `.*`"), nextToken, maxResults(1, maxListItems)),
 		Errors: notFound, Resource: catalogARN, Handle: paged(a.listTables),
 	}, {
 		Name: "GetTableMetadata", Route: databases + "/{DatabaseName}/tables/{TableName}", Doc: "Returns a table. It also needs `glue:GetTable`.",
-		Input: input(source, database, required("TableName", text(1, 255), "the table")), Errors: notFound, Resource: catalogARN, Handle: a.getTable,
+		Input: input(source, database, shapes.Required("TableName", shapes.Text(1, 255), "the table")), Errors: notFound, Resource: catalogARN, Handle: a.getTable,
 	}}
 }
 

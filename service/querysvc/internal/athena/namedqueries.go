@@ -22,12 +22,12 @@ func (a *api) groupOfNamedQuery(ctx context.Context, realm stream.Realm, id stri
 }
 
 func (a *api) namedQueryOperations() []awsapi.Operation {
-	id := required("NamedQueryId", identifier, "the named query")
-	name, sql := required("Name", identifier, "a title, which need not be unique"), required("QueryString", sqlText, "the SQL text")
+	id := shapes.Required("NamedQueryId", identifier, "the named query")
+	name, sql := shapes.Required("Name", identifier, "a title, which need not be unique"), shapes.Required("QueryString", sqlText, "the SQL text")
 	owner := ownerARN(id.Name, a.groupOfNamedQuery)
 	return []awsapi.Operation{{
 		Name: "CreateNamedQuery", Route: "POST /named-queries", Doc: "Saves SQL text in a workgroup.",
-		Input:    input(name, description, required("Database", text(1, 255), "the database that the text is for"), sql, requestToken, optionalGroup),
+		Input:    input(name, description, shapes.Required("Database", shapes.Text(1, 255), "the database that the text is for"), sql, requestToken, optionalGroup),
 		Resource: groupARN, Handle: a.createNamedQuery,
 	}, {
 		Name: "GetNamedQuery", Route: "GET /named-queries/{NamedQueryId}", Doc: "Returns a named query.",
@@ -38,7 +38,7 @@ func (a *api) namedQueryOperations() []awsapi.Operation {
 		},
 	}, {
 		Name: "BatchGetNamedQuery", Route: "POST /batch-get-named-queries", Doc: "Returns several named queries. Each is authorized on its own workgroup.",
-		Input: input(required("NamedQueryIds", list(identifier, 1, maxListItems), "the named queries")), AnyCaller: true, Handle: a.batchGetNamedQueries,
+		Input: input(shapes.Required("NamedQueryIds", shapes.List(identifier, 1, maxListItems), "the named queries")), AnyCaller: true, Handle: a.batchGetNamedQueries,
 	}, {
 		Name: "ListNamedQueries", Route: "GET /named-queries", Doc: "Lists the IDs of a workgroup's named queries.",
 		Input: input(optionalGroup, nextToken, maxResults(0, maxListItems)), Resource: groupARN, Handle: paged(a.listNamedQueries),
@@ -48,7 +48,7 @@ func (a *api) namedQueryOperations() []awsapi.Operation {
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			return empty, a.groups.UpdateNamedQuery(ctx, r.Caller.Realm, r.Text(id.Name), func(q *workgroup.NamedQuery) {
 				q.Name, q.SQL = r.Text(name.Name), r.Text(sql.Name)
-				setText(&q.Description, r.Struct, "Description")
+				shapes.ReadText(r.Struct, "Description", &q.Description)
 			})
 		},
 	}, {

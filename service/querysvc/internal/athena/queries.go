@@ -15,7 +15,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-var queryID = required("QueryExecutionId", identifier, "the query")
+var queryID = shapes.Required("QueryExecutionId", identifier, "the query")
 
 func (a *api) groupOfQuery(ctx context.Context, realm stream.Realm, id string) (string, error) {
 	q, err := a.queries.Stored(ctx, realm, id)
@@ -31,13 +31,13 @@ func (a *api) queryOperations() []awsapi.Operation {
 		Name: "StartQueryExecution", Route: "POST /query-executions", Doc: "Queues one SQL statement and returns its ID.",
 		Notes: []string{"Invalid SQL is accepted, and the query then fails."},
 		Input: input(
-			required("QueryString", sqlText, "the statement"), requestToken, optionalGroup, resultConfiguration,
+			shapes.Required("QueryString", sqlText, "the statement"), requestToken, optionalGroup, resultConfiguration,
 			structure("QueryExecutionContext", "defaults for table names",
-				optional("Database", text(1, 255), "`default` by default"), optional("Catalog", text(1, 256), "must be `AwsDataCatalog`")),
-			optional("ExecutionParameters", list(text(1, 1024), 1, 1000), "SQL literals for the `?` placeholders, in order"),
-			optional("EngineVersion", identifier, engineDoc),
+				shapes.Optional("Database", shapes.Text(1, 255), "`default` by default"), shapes.Optional("Catalog", shapes.Text(1, 256), "must be `AwsDataCatalog`")),
+			shapes.Optional("ExecutionParameters", shapes.List(shapes.Text(1, 1024), 1, 1000), "SQL literals for the `?` placeholders, in order"),
+			shapes.Optional("EngineVersion", identifier, engineDoc),
 			structure("ResultReuseConfiguration", "accepted, but every query runs and reports `ReusedPreviousResult` as false"),
-			unsupported("EngineConfiguration", anyStructure)),
+			shapes.Unsupported("EngineConfiguration", anyStructure)),
 		Errors: []string{codeTooManyRequests}, Resource: groupARN, Handle: a.startQuery,
 	}, {
 		Name: "GetQueryExecution", Route: "GET /query-executions/{QueryExecutionId}", Doc: "Returns the state and statistics of a query.",
@@ -50,7 +50,7 @@ func (a *api) queryOperations() []awsapi.Operation {
 		},
 	}, {
 		Name: "BatchGetQueryExecution", Route: "POST /batch-get-query-executions", Doc: "Returns several queries. Each is authorized on its own workgroup.",
-		Input: input(required("QueryExecutionIds", list(identifier, 1, maxListItems), "the queries")), AnyCaller: true, Handle: a.batchGetQueries,
+		Input: input(shapes.Required("QueryExecutionIds", shapes.List(identifier, 1, maxListItems), "the queries")), AnyCaller: true, Handle: a.batchGetQueries,
 	}, {
 		Name: "ListQueryExecutions", Route: "GET /query-executions", Doc: "Lists the IDs of a workgroup's queries, newest first.",
 		Input: input(optionalGroup, nextToken, maxResults(0, maxListItems)), Resource: groupARN,

@@ -34,7 +34,7 @@ func (a *api) resultOperations() []awsapi.Operation {
 		Doc:   "Returns a page of a query's result. The first row of a `SELECT` holds the column names.",
 		Notes: []string{"A page ends early after 4 MiB."},
 		Input: input(queryID, nextToken, maxResults(1, maxPageRows),
-			optional("QueryResultType", enum("DATA_ROWS", "DATA_MANIFEST"), "`DATA_MANIFEST` lists the objects that the statement wrote")),
+			shapes.Optional("QueryResultType", shapes.Enum("DATA_ROWS", "DATA_MANIFEST"), "`DATA_MANIFEST` lists the objects that the statement wrote")),
 		Errors: []string{codeTooManyRequests}, Resource: owner, Handle: a.getResults,
 	}, {
 		Name: "GetQueryResultStream", Route: "GET /query-executions/{QueryExecutionId}/result-stream",

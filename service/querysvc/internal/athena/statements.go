@@ -12,7 +12,7 @@ import (
 
 func (a *api) statementOperations() []awsapi.Operation {
 	const all, one = " /workgroups/{WorkGroup}/prepared-statements", " /workgroups/{WorkGroup}/prepared-statements/{StatementName}"
-	name, sql := required("StatementName", text(1, 256), "the statement's name"), required("QueryStatement", sqlText, "SQL with `?` placeholders")
+	name, sql := shapes.Required("StatementName", shapes.Text(1, 256), "the statement's name"), shapes.Required("QueryStatement", sqlText, "SQL with `?` placeholders")
 	notFound := []string{awsapi.CodeResourceNotFound}
 	return []awsapi.Operation{{
 		Name: "CreatePreparedStatement", Route: "POST" + all, Doc: "Saves a statement for `EXECUTE`. Its SQL is checked when it runs.",
@@ -34,7 +34,7 @@ func (a *api) statementOperations() []awsapi.Operation {
 		},
 	}, {
 		Name: "BatchGetPreparedStatement", Route: "POST /workgroups/{WorkGroup}/batch-get-prepared-statements", Doc: "Returns several prepared statements.",
-		Input: input(requiredGroup, required("PreparedStatementNames", list(name.Shape, 0, maxListItems), "the statements")), Resource: groupARN,
+		Input: input(requiredGroup, shapes.Required("PreparedStatementNames", shapes.List(name.Shape, 0, maxListItems), "the statements")), Resource: groupARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			return batch{"PreparedStatementNames", "PreparedStatements", name.Name}.get(r, func(name string) (shape.Reply, error) {
 				return a.describeStatement(ctx, r, name)

@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	resourceARN = required("ResourceARN", text(1, 1011), "the ARN of a workgroup")
-	tagList     = list(structure("Tag", "", required("Key", identifier, "the tag's name"), optional("Value", text(0, 256), "its value")).Shape, 0, 50)
+	resourceARN = shapes.Required("ResourceARN", shapes.Text(1, 1011), "the ARN of a workgroup")
+	tagList     = shapes.List(structure("Tag", "", shapes.Required("Key", identifier, "the tag's name"), shapes.Optional("Value", shapes.Text(0, 256), "its value")).Shape, 0, 50)
 )
 
 // taggedGroup returns the name of the workgroup in a request's ResourceARN.
@@ -45,12 +45,12 @@ func tagOperation(op awsapi.Operation, handle func(ctx context.Context, r *awsap
 func (a *api) tagOperations() []awsapi.Operation {
 	return []awsapi.Operation{tagOperation(awsapi.Operation{
 		Name: "TagResource", Route: "POST /tags/{ResourceARN}", Doc: "Adds or replaces tags of a workgroup.",
-		Input: input(resourceARN, required("Tags", tagList, "the tags")),
+		Input: input(resourceARN, shapes.Required("Tags", tagList, "the tags")),
 	}, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 		return empty, a.groups.Tag(ctx, r.Caller.Realm, name, shapes.ReadTags(r.Struct), nil)
 	}), tagOperation(awsapi.Operation{
 		Name: "UntagResource", Route: "DELETE /tags/{ResourceARN}", Doc: "Removes tags from a workgroup.",
-		Input: input(resourceARN, required("TagKeys", list(identifier, 0, 50), "the tags' names")),
+		Input: input(resourceARN, shapes.Required("TagKeys", shapes.List(identifier, 0, 50), "the tags' names")),
 	}, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
 		return empty, a.groups.Tag(ctx, r.Caller.Realm, name, nil, shapes.Texts(r.Get("TagKeys")))
 	}), tagOperation(awsapi.Operation{

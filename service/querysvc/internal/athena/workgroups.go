@@ -22,21 +22,21 @@ const (
 var (
 	// settingMembers are common to a workgroup's configuration and to its updates.
 	settingMembers = []shape.Member{
-		optional("EnforceWorkGroupConfiguration", boolean, "the workgroup decides where results go, whatever a query asks for"),
-		optional("BytesScannedCutoffPerQuery", &shape.Shape{Kind: shape.Long, Bounds: shape.AtLeast(10_000_000)}, "fails a query whose files are larger in total"),
-		optional("PublishCloudWatchMetricsEnabled", boolean, "stored and returned; query metrics are published only to Prometheus"),
-		structure("EngineVersion", "the engine", optional("SelectedEngineVersion", identifier, engineDoc)),
-		unsupported("RequesterPaysEnabled", boolean), unsupported("EnableMinimumEncryptionConfiguration", boolean),
-		unsupported("AdditionalConfiguration", identifier), unsupported("ExecutionRole", text(20, 2048)),
-		unsupported("MonitoringConfiguration", anyStructure), unsupported("EngineConfiguration", anyStructure),
-		unsupported("CustomerContentEncryptionConfiguration", anyStructure), unsupported("QueryResultsS3AccessGrantsConfiguration", anyStructure),
+		shapes.Optional("EnforceWorkGroupConfiguration", boolean, "the workgroup decides where results go, whatever a query asks for"),
+		shapes.Optional("BytesScannedCutoffPerQuery", &shape.Shape{Kind: shape.Long, Bounds: shape.AtLeast(10_000_000)}, "fails a query whose files are larger in total"),
+		shapes.Optional("PublishCloudWatchMetricsEnabled", boolean, "stored and returned; query metrics are published only to Prometheus"),
+		structure("EngineVersion", "the engine", shapes.Optional("SelectedEngineVersion", identifier, engineDoc)),
+		shapes.Unsupported("RequesterPaysEnabled", boolean), shapes.Unsupported("EnableMinimumEncryptionConfiguration", boolean),
+		shapes.Unsupported("AdditionalConfiguration", identifier), shapes.Unsupported("ExecutionRole", shapes.Text(20, 2048)),
+		shapes.Unsupported("MonitoringConfiguration", anyStructure), shapes.Unsupported("EngineConfiguration", anyStructure),
+		shapes.Unsupported("CustomerContentEncryptionConfiguration", anyStructure), shapes.Unsupported("QueryResultsS3AccessGrantsConfiguration", anyStructure),
 	}
-	managedEnabled = optional("Enabled", boolean, "if true, queries need no output location")
+	managedEnabled = shapes.Optional("Enabled", boolean, "if true, queries need no output location")
 
 	configuration = structure("Configuration", "the settings", slices.Concat([]shape.Member{
 		resultConfiguration, structure("ManagedQueryResultsConfiguration", "results on the node", managedEnabled, encryption),
 	}, settingMembers, []shape.Member{
-		unsupported("IdentityCenterConfiguration", anyStructure), unsupported("SystemTableStatuses", list(anyStructure, 0, 50)),
+		shapes.Unsupported("IdentityCenterConfiguration", anyStructure), shapes.Unsupported("SystemTableStatuses", shapes.List(anyStructure, 0, 50)),
 	})...)
 	configurationUpdates = structure("ConfigurationUpdates", "the settings to change", slices.Concat([]shape.Member{
 		structure("ResultConfigurationUpdates", "where results go", slices.Concat(resultMembers, []shape.Member{
@@ -47,12 +47,14 @@ var (
 	}, settingMembers)...)
 )
 
-func removal(name string) shape.Member { return optional("Remove"+name, boolean, "unsets `"+name+"`") }
+func removal(name string) shape.Member {
+	return shapes.Optional("Remove"+name, boolean, "unsets `"+name+"`")
+}
 
 func (a *api) workGroupOperations() []awsapi.Operation {
 	return []awsapi.Operation{{
 		Name: "CreateWorkGroup", Route: "POST /workgroups", Doc: "Creates a workgroup.",
-		Input:    input(required("Name", groupName, "the workgroup's name"), description, configuration, optional("Tags", tagList, "needs `athena:TagResource`")),
+		Input:    input(shapes.Required("Name", groupName, "the workgroup's name"), description, configuration, shapes.Optional("Tags", tagList, "needs `athena:TagResource`")),
 		Resource: func(r *awsapi.Request) (string, error) { return workgroup.ARN(r.Caller.Realm, r.Text("Name")), nil },
 		Handle:   a.createWorkGroup,
 	}, {
@@ -81,7 +83,7 @@ func (a *api) workGroupOperations() []awsapi.Operation {
 		}),
 	}, {
 		Name: "UpdateWorkGroup", Route: "PATCH /workgroups/{WorkGroup}", Doc: "Changes a workgroup. Setting an output location turns managed results off.",
-		Input:    input(requiredGroup, description, optional("State", enum("ENABLED", "DISABLED"), "a disabled workgroup accepts no queries"), configurationUpdates),
+		Input:    input(requiredGroup, description, shapes.Optional("State", shapes.Enum("ENABLED", "DISABLED"), "a disabled workgroup accepts no queries"), configurationUpdates),
 		Resource: groupARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			_, err := a.groups.Update(ctx, r.Caller.Realm, groupOf(r), func(g *workgroup.WorkGroup) error { return applyUpdates(r, g) })
@@ -89,7 +91,7 @@ func (a *api) workGroupOperations() []awsapi.Operation {
 		},
 	}, {
 		Name: "DeleteWorkGroup", Route: "DELETE /workgroups/{WorkGroup}", Doc: "Deletes a workgroup other than `primary`.",
-		Input: input(requiredGroup, optional("RecursiveDeleteOption", boolean, "also deletes its history, named queries and prepared statements")), Resource: groupARN,
+		Input: input(requiredGroup, shapes.Optional("RecursiveDeleteOption", boolean, "also deletes its history, named queries and prepared statements")), Resource: groupARN,
 		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
 			return empty, a.queries.DeleteWorkGroup(ctx, r.Caller.Realm, groupOf(r), r.Bool("RecursiveDeleteOption"))
 		},
@@ -124,7 +126,7 @@ func (a *api) createWorkGroup(ctx context.Context, r *awsapi.Request) (shape.Rep
 }
 
 func applyUpdates(r *awsapi.Request, g *workgroup.WorkGroup) error {
-	setText(&g.Description, r.Struct, "Description")
+	shapes.ReadText(r.Struct, "Description", &g.Description)
 	if r.Has("State") {
 		g.Disabled = r.Text("State") == "DISABLED"
 	}
@@ -143,30 +145,18 @@ func applyUpdates(r *awsapi.Request, g *workgroup.WorkGroup) error {
 
 // applySettings copies the settings that a request has into g.
 func applySettings(r *awsapi.Request, g *workgroup.WorkGroup, settings, result, managed shape.Struct) error {
-	setBool(&g.Enforce, settings, "EnforceWorkGroupConfiguration")
-	setBool(&g.PublishMetrics, settings, "PublishCloudWatchMetricsEnabled")
+	shapes.ReadBool(settings, "EnforceWorkGroupConfiguration", &g.Enforce)
+	shapes.ReadBool(settings, "PublishCloudWatchMetricsEnabled", &g.PublishMetrics)
 	g.MaxScannedBytes = settings.Int("BytesScannedCutoffPerQuery", g.MaxScannedBytes)
-	setText(&g.SelectedEngine, settings.Inner("EngineVersion"), "SelectedEngineVersion")
+	shapes.ReadText(settings.Inner("EngineVersion"), "SelectedEngineVersion", &g.SelectedEngine)
 	if result.Has("OutputLocation") {
 		g.OutputLocation = outputLocation(result)
 	}
-	setText(&g.BucketOwner, result, "ExpectedBucketOwner")
-	setText(&g.ACL, result.Inner("AclConfiguration"), "S3AclOption")
+	shapes.ReadText(result, "ExpectedBucketOwner", &g.BucketOwner)
+	shapes.ReadText(result.Inner("AclConfiguration"), "S3AclOption", &g.ACL)
 	g.ManagedResults = g.ManagedResults && g.OutputLocation == ""
-	setBool(&g.ManagedResults, managed, "Enabled")
+	shapes.ReadBool(managed, "Enabled", &g.ManagedResults)
 	return cmp.Or(checkEngine(g.SelectedEngine), checkResults(r, result))
-}
-
-func setText(field *string, from shape.Struct, name string) {
-	if from.Has(name) {
-		*field = from.Text(name)
-	}
-}
-
-func setBool(field *bool, from shape.Struct, name string) {
-	if from.Has(name) {
-		*field = from.Bool(name)
-	}
 }
 
 func checkEngine(name string) error {
