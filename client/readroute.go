@@ -101,6 +101,18 @@ func (r *routing) silent(at place, e *endpoint) (deposed bool) {
 	return false
 }
 
+// errMoved is the cause with which the client cancels an attempt in order to repeat it at the leader.
+var errMoved = errors.New("the node did not answer in time, and another node leads the shard")
+
+// explainMove replaces the error of an attempt that was canceled with errMoved. gRPC reports
+// context.Canceled, which callers would take for the end of their own context.
+func explainMove(attempt context.Context, err error) error {
+	if errors.Is(err, context.Canceled) && errors.Is(context.Cause(attempt), errMoved) {
+		return stream.Errorf(stream.CodeUnavailable, "%w", errMoved)
+	}
+	return err
+}
+
 // lookAt is look for a call about a shard, which its leader answers itself.
 func (c *Client) lookAt(ctx context.Context, of cursor, attempt func(context.Context, runnelv1.RecordServiceClient) error) error {
 	at, queued := of.place, of.behind
@@ -112,21 +124,21 @@ func (c *Client) lookAt(ctx context.Context, of cursor, attempt func(context.Con
 	return c.do(ctx, 0, func(asked context.Context) error {
 		l, ctx := c.routing.reader(at), asked
 		if at.stream != "" && c.routing.learns {
-			var cancel context.CancelFunc
-			ctx, cancel = context.WithCancel(ctx)
-			defer cancel()
+			var cancel context.CancelCauseFunc
+			ctx, cancel = context.WithCancelCause(ctx)
+			defer cancel(nil)
 			defer time.AfterFunc(slowAnswer, func() {
 				for !c.routing.silent(at, l.node) {
 					if !sleep(ctx, slowAnswer) {
 						return
 					}
 				}
-				cancel()
+				cancel(errMoved)
 			}).Stop()
 		}
 		err := c.open(ctx, func(ctx context.Context) error {
 			return attempt(ctx, runnelv1.NewRecordServiceClient(l.conn))
-		}, wire.FromStatus)
+		}, func(err error) error { return explainMove(ctx, wire.FromStatus(err)) })
 		if queued { // a throttled shard must not hold its slot while it backs off
 			queued = false
 			c.replays.leave(err)

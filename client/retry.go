@@ -21,7 +21,8 @@ type RetryPolicy struct {
 	Base, Max time.Duration
 	// Budget is the size of a token bucket, shared by all calls of the client, that prevents retry
 	// storms. Each retry takes one token. The bucket gains ten tokens per second and one per five
-	// successful calls. While it is empty, calls are not retried.
+	// successful calls. While it is empty, calls are not retried. A read or subscription that leaves a
+	// slow node for the shard's leader takes no token.
 	Budget int
 }
 
@@ -139,7 +140,8 @@ func (c *Client) mayRetry(ctx context.Context, err error) bool {
 	if ctx.Err() != nil || !c.retryable(stream.CodeOf(err)) || errors.Is(err, ErrClosed) {
 		return false
 	}
-	return c.budget.take(time.Now())
+	// A move replaces a pending call, so it adds no load. All readers of a slow node move at once.
+	return errors.Is(err, errMoved) || c.budget.take(time.Now())
 }
 
 func (c *Client) retryable(code stream.Code) bool {

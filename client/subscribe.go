@@ -67,9 +67,9 @@ type Subscription struct {
 	attempt uint32 // of the holder
 
 	mu          sync.Mutex
-	calls       int                // of Next
-	interrupted bool               // the context of the last one has ended
-	hangUp      context.CancelFunc // ends push, or the attempt to open it; nil: neither
+	calls       int                     // of Next
+	interrupted bool                    // the context of the last one has ended
+	hangUp      context.CancelCauseFunc // ends push, or the attempt to open it; nil: neither
 
 	waits   atomic.Bool // for a message
 	silence *time.Timer // rings when none has come for long
@@ -263,7 +263,7 @@ func (s *Subscription) doubt() {
 		return
 	}
 	if s.client.routing.silent(s.at, s.node) {
-		s.hangUp()
+		s.hangUp(errMoved)
 		return
 	}
 	s.silence.Reset(slowAnswer)
@@ -323,22 +323,22 @@ func (s *Subscription) interrupt(call int) {
 	}
 	s.interrupted = true
 	if s.hangUp != nil {
-		s.hangUp()
+		s.hangUp(nil)
 	}
 }
 
 // connect opens a stream and waits for the server to say where it starts.
 func (s *Subscription) connect() error {
-	ctx, cancel := context.WithCancel(s.ctx)
-	stopClient := context.AfterFunc(s.client.ctx, cancel)
+	ctx, cancel := context.WithCancelCause(s.ctx)
+	stopClient := context.AfterFunc(s.client.ctx, func() { cancel(nil) })
 	s.mu.Lock()
-	s.hangUp = func() { stopClient(); cancel() }
+	s.hangUp = func(cause error) { stopClient(); cancel(cause) }
 	if s.interrupted {
-		s.hangUp()
+		s.hangUp(nil)
 	}
 	s.mu.Unlock()
 
-	late := time.AfterFunc(s.client.cfg.attemptTimeout, cancel)
+	late := time.AfterFunc(s.client.cfg.attemptTimeout, func() { cancel(nil) })
 	push, err := s.start(ctx)
 	if !late.Stop() && (err == nil || errors.Is(err, context.Canceled) && s.ctx.Err() == nil) {
 		err = stream.Errorf(stream.CodeUnavailable, "the subscription did not start within %v", s.client.cfg.attemptTimeout)
@@ -348,7 +348,7 @@ func (s *Subscription) connect() error {
 		if s.client.ctx.Err() != nil {
 			return closedError()
 		}
-		return err
+		return explainMove(ctx, err)
 	}
 	s.push = push
 	return nil
@@ -398,7 +398,7 @@ func (s *Subscription) disconnect() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.hangUp != nil {
-		s.hangUp()
+		s.hangUp(nil)
 	}
 	s.push, s.hangUp = nil, nil
 }
