@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/cmd/runnel/internal/keycmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
@@ -77,7 +77,7 @@ func TestThreeNodesWithTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	must(t, "", "stream", "create", "orders", "--shards", "3", "--key", key)
-	var v keycmd.View
+	var v remote.Key
 	if err := json.Unmarshal([]byte(made), &v); err != nil {
 		t.Fatal(err)
 	}

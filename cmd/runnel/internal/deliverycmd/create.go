@@ -103,7 +103,7 @@ func runs(ctx context.Context, r *remote.Remote, c *client.Client, name string) 
 				continue
 			}
 		}
-		return d, r.TimedOut(ctx, err, name)
+		return d, r.TimedOut(ctx, err, "delivery", name)
 	}
 }
 

@@ -42,21 +42,8 @@ func oneKey(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// View is a key as --output json shows it. Only a new one has its secrets.
-type View struct {
-	ID           string   `json:"id"`
-	Secret       string   `json:"secret,omitempty"`
-	SessionToken string   `json:"sessionToken,omitempty"`
-	Account      string   `json:"account"`
-	User         string   `json:"user"`
-	Status       string   `json:"status"` // active, disabled or expired
-	Created      string   `json:"created"`
-	Expires      string   `json:"expires,omitempty"`
-	Policies     []string `json:"policies"`
-}
-
-func viewOfKey(k client.AccessKey) View {
-	v := View{
+func viewOfKey(k client.AccessKey) remote.Key {
+	v := remote.Key{
 		ID: k.ID, Account: k.Account, User: k.User, Status: "active", Created: cli.Moment(k.Created), Expires: cli.Moment(k.Expires),
 		Policies: append([]string{}, k.Policies...),
 	}
@@ -118,7 +105,7 @@ func newKeyList(std cli.Stdio) *cobra.Command {
 			return err
 		}
 		none := `There are no access keys. Create one with "runnel key create".`
-		return remote.List(r, remote.Views(all, viewOfKey), none, []string{"ACCESS KEY", "ACCOUNT", "USER", "STATUS", "CREATED", "EXPIRES"}, func(t *cli.Table, v View) {
+		return remote.List(r, remote.Views(all, viewOfKey), none, []string{"ACCESS KEY", "ACCOUNT", "USER", "STATUS", "CREATED", "EXPIRES"}, func(t *cli.Table, v remote.Key) {
 			t.Row(v.ID, v.Account, v.User, v.Status, v.Created, v.Expires)
 		})
 	})

@@ -53,11 +53,18 @@ func (r *Remote) TLS() (*tls.Config, error) {
 	return c, nil
 }
 
-// Key is an access key. The zero value is none.
+// Key is an access key as "runnel key" prints it in JSON and as --key reads it. Only a new key is printed
+// with its secrets. The zero value is none.
 type Key struct {
-	ID           string `json:"id"`
-	Secret       string `json:"secret"`
-	SessionToken string `json:"sessionToken"`
+	ID           string   `json:"id"`
+	Secret       string   `json:"secret,omitempty"`
+	SessionToken string   `json:"sessionToken,omitempty"`
+	Account      string   `json:"account"`
+	User         string   `json:"user"`
+	Status       string   `json:"status"` // active, disabled or expired
+	Created      string   `json:"created"`
+	Expires      string   `json:"expires,omitempty"`
+	Policies     []string `json:"policies"`
 }
 
 // AccessKey reads the file of --key, or else the variables that AWS's programs use.

@@ -110,14 +110,15 @@ func (r *Remote) AddWait(until string) {
 }
 
 // TimedOut returns err or, if the deadline of ctx caused it, an error that names --timeout and what to do.
-func (r *Remote) TimedOut(ctx context.Context, err error, name string) error {
+// family is the command that describes name, such as "stream".
+func (r *Remote) TimedOut(ctx context.Context, err error, family, name string) error {
 	if err == nil || !errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return err
 	}
 	return &cli.Failure{
 		Code: cli.ExitUnavailable,
 		Err:  stream.Errorf(stream.CodeUnavailable, "timed out waiting for %s after %s", name, r.Timeout),
-		Hint: `The change continues in the background. Check "runnel stream describe ` + name + `", or use a longer --timeout.`,
+		Hint: fmt.Sprintf(`The change continues in the background. Check "runnel %s describe %s", or use a longer --timeout.`, family, name),
 	}
 }
 

@@ -3,6 +3,8 @@ package remote
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -85,5 +87,27 @@ func TestResourceChoosesTheHint(t *testing.T) {
 		if _, hint, _ := strings.Cut(got.err, "\n"); got.code != c.code || hint != c.hint {
 			t.Errorf("%v of %+v: got %+v, want code %d and the hint %q", c.err, c.about, got, c.code, c.hint)
 		}
+	}
+}
+
+// A key file may have unknown members, but those that "runnel key create" prints must have their types.
+func TestKeyFileMembers(t *testing.T) {
+	for member, want := range map[string]int{`"policies": []`: cli.ExitOK, `"note": 1`: cli.ExitOK, `"policies": "all"`: cli.ExitUsage, `"account": 1`: cli.ExitUsage} {
+		file := filepath.Join(t.TempDir(), "key.json")
+		if err := os.WriteFile(file, []byte(`{"id": "a", "secret": "b", `+member+`}`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := execute(t, Cluster, func(*Remote) error { return nil }, "--key", file); got.code != want {
+			t.Errorf("%s: got %+v, want code %d", member, got, want)
+		}
+	}
+}
+
+func TestTimeoutHintNamesTheFamily(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	got := execute(t, Cluster, func(r *Remote) error { return r.TimedOut(ctx, ctx.Err(), "delivery", "clicks") })
+	if got.code != cli.ExitUnavailable || !strings.Contains(got.err, `"runnel delivery describe clicks"`) {
+		t.Errorf("got %+v", got)
 	}
 }

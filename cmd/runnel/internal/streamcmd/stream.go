@@ -95,7 +95,7 @@ func await(ctx context.Context, r *remote.Remote, name, state string, wait func(
 	bar := progress.NewBar(r.Err, -1, "waiting until "+name+" is "+state, false)
 	defer bar.Finish()
 	defer bar.Spin()()
-	return r.TimedOut(ctx, wait(ctx, name), name)
+	return r.TimedOut(ctx, wait(ctx, name), "stream", name)
 }
 
 // waitActive waits until the stream can be used.
