@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -38,11 +39,14 @@ type Job struct {
 	Warning string
 	// BeforeRetry, if set, is called with each error of Run. It may wait until another attempt can succeed.
 	BeforeRetry func(context.Context, error)
+
+	fresh func() *Job // returns the job without what an earlier worker has left in its functions
 }
 
 // Each returns a loop for [Run] that keeps a worker for each job that this node owns. watch must pass all
 // resources to its argument, at first and after each change, until ctx ends. jobOf returns nil for a
-// resource that needs no work. The loop returns once all workers have.
+// resource that needs no work. It is called again, concurrently, for each worker, so a job may keep state
+// between its attempts. The loop returns once all workers have.
 func Each[T any](o Owner, watch func(context.Context, func([]T)), jobOf func(T) *Job) func(context.Context) {
 	return func(ctx context.Context) {
 		p := &pool{owner: o, workers: map[string]worker{}, wake: make(chan struct{}, 1)}
@@ -55,6 +59,7 @@ func Each[T any](o Owner, watch func(context.Context, func([]T)), jobOf func(T) 
 				var all []*Job
 				for _, r := range resources {
 					if j := jobOf(r); j != nil {
+						j.fresh = func() *Job { return cmp.Or(jobOf(r), j) }
 						all = append(all, j)
 					}
 				}
@@ -129,7 +134,7 @@ func (p *pool) start(ctx context.Context, j *Job) worker {
 	ctx, stop := context.WithCancel(ctx)
 	w := worker{j.Version, stop, make(chan struct{})}
 	p.running.Go(supervise.Func(ctx, func() {
-		supervise.Loop(ctx, j.complete)
+		supervise.Loop(ctx, func(ctx context.Context) { j.fresh().complete(ctx) })
 		<-ctx.Done() // until the list shows the result, so that the job is not run again
 		close(w.done)
 		p.notify()

@@ -56,8 +56,12 @@ func (n *node) monitor() *supervise.Monitor {
 }
 
 func (w *world) watch(ctx context.Context, update func([]int64)) {
+	var seen int64
 	Task{Schedule: Every(100 * time.Millisecond), Run: func(context.Context) error {
-		update([]int64{w.version.Load()})
+		if version := w.version.Load(); version != seen {
+			seen = version
+			update([]int64{version})
+		}
 		return nil
 	}}.Repeat(ctx)
 }
@@ -66,7 +70,12 @@ func (n *node) jobOf(version int64) *Job {
 	if version == 0 {
 		return nil
 	}
+	var worker context.Context // like the state that a job keeps between its attempts
 	return &Job{ID: "a", Version: version, Partition: partition, Logger: n.Logger, Warning: "cannot work", Run: func(ctx context.Context) error {
+		if worker != nil && worker != ctx {
+			n.world.t.Errorf("a worker on node %d has inherited the state of another", n.index)
+		}
+		worker = ctx
 		if n.world.running[n.index].Add(1) > 1 {
 			n.world.t.Errorf("node %d has two workers for one job", n.index)
 		}
@@ -140,7 +149,7 @@ func (w *world) lead(i int) {
 func TestJobFollowsTheLeader(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		w.version.Store(1)
-		for i := range w.Nodes {
+		for _, i := range []int{0, 1, 0, 2} {
 			w.lead(i)
 			w.runsOnlyOn(i)
 		}
