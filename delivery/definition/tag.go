@@ -2,6 +2,7 @@ package definition
 
 import (
 	"regexp"
+	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/tags"
 )
@@ -11,7 +12,7 @@ var tagPattern = regexp.MustCompile(`^[\p{L}\p{Z}\p{N}_.:/=+\-@%]*$`)
 // CheckTag tells whether a delivery stream may have the tag.
 func CheckTag(key, value string) error {
 	switch {
-	case !tags.Fits(key, "") || tags.IsSystem(key) || !tagPattern.MatchString(key):
+	case !tags.Fits(key, "") || strings.HasPrefix(key, "aws:") || !tagPattern.MatchString(key):
 		return invalid("a tag key must have 1 to %d letters, digits, spaces or any of _.:/=+-@%%, and must not begin with aws:; got %.200q", tags.MaxKeyLength, key)
 	case !tags.Fits(key, value) || !tagPattern.MatchString(value):
 		return invalid("a tag value can have up to %d letters, digits, spaces or any of _.:/=+-@%%; got %.300q", tags.MaxValueLength, value)

@@ -3,12 +3,12 @@ package firehose
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
-	"github.com/runnel-io/runnel/internal/domain/tags"
 )
 
 var (
@@ -25,7 +25,7 @@ var (
 )
 
 // isTagKey is the pattern that Go's regular expressions can not say.
-func isTagKey(key []byte) bool { return !tags.IsSystem(string(key)) && inTags.Match(key) }
+func isTagKey(key []byte) bool { return !strings.HasPrefix(string(key), "aws:") && inTags.Match(key) }
 
 func tagsOf(r *awsapi.Request) ([]broker.Tag, error) {
 	var tags []broker.Tag

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/tags"
 )
@@ -30,7 +31,7 @@ func addTags(set map[string]string, added []tag, limit int) error {
 	seen := map[string]bool{}
 	for _, t := range added {
 		switch {
-		case !tags.Fits(t.Key, "") || !isText(t.Key) || tags.IsSystem(t.Key):
+		case !tags.Fits(t.Key, "") || !isText(t.Key) || strings.HasPrefix(t.Key, "aws:"):
 			return badRequest("InvalidTag", "The tag key %.150q is invalid: a key has 1 to 128 printable characters and does not begin with aws:.", t.Key)
 		case !tags.Fits(t.Key, t.Value) || !isText(t.Value):
 			return badRequest("InvalidTag", "The value of tag %q is invalid: a value has up to 256 printable characters.", t.Key)
