@@ -30,6 +30,8 @@ type Session struct {
 	Operator bool
 	// Service is set if the session is not the console's, but that of a service which acts for Caller.
 	Service string
+	// Operation, if set, is the only AWS operation that the service's request may run.
+	Operation string
 }
 
 type sessionKey struct{}

@@ -156,7 +156,14 @@ func (g *Guard) AuthenticateStream(r *http.Request, body *sigv4.Body, service st
 
 func (g *Guard) authenticate(r *http.Request, service string, verify func(sigv4.Signature, sigv4.Terms) error) (Caller, error) {
 	if s := SessionOf(r.Context()); s != nil {
-		return s.Caller, g.Good(&s.Caller)
+		if g.cfg.Mode != Strict {
+			return s.Caller, nil
+		}
+		key, err := g.key(s.Caller.AccessKeyID, g.cfg.Now())
+		if err == nil && s.Caller.Account != cmp.Or(key.Account, g.cfg.Home.Account) {
+			err = errUnrecognized // or the key's policies would apply to another account's resources
+		}
+		return s.Caller, err
 	}
 	c, signature, key, err := g.identify(r)
 	if err != nil || g.cfg.Mode != Strict {

@@ -88,9 +88,20 @@ func TestCallsInProcess(t *testing.T) {
 	expect("ValidationException", "header", copyObject, nil) // must not become PutObject
 	copyObject.Header = http.Header{"X-Amz-Copy-Source": {"open/" + url.PathEscape(odd)}}
 	expect("", "", copyObject, nil)
+	copyObject.Operation = "PutObject"
+	expect("InvalidArgument", "select CopyObject", copyObject, nil)
+	untag := s3("DeleteObject", "copy", nil)
+	untag.Params.Set("tagging", "")
+	expect("InvalidArgument", "select DeleteObjectTagging", untag, nil)
 	expect("", "", s3("PutObject", "large", make([]byte, awsapi.MaxBody+1)), nil)
 	if err := as.Do(t.Context(), s3("GetObject", "large", nil), &content); err == nil || !strings.Contains(err.Error(), "16 MiB") {
 		t.Errorf("a response over the limit: %v", err)
+	}
+
+	root := principal.Principal{AccessKeyID: n.key(client.KeySpec{Policies: []string{`{"Statement": {"Effect": "Allow", "Action": "*", "Resource": "*"}}`}}).AccessKeyID}
+	foreign := env.AWS.As("stacks", root.Caller(stream.Realm{Account: "111111111111", Region: "eu-west-1"}))
+	if got, _ := errors.AsType[*awsapi.Error](foreign.Do(t.Context(), kinesis("ListStreams", nil), nil)); got == nil || got.Code != auth.CodeUnrecognized {
+		t.Errorf("a key that acts for another account got %v", got)
 	}
 
 	if err := n.Client(t).DeleteKey(t.Context(), key.AccessKeyID); err != nil {

@@ -291,6 +291,10 @@ func (h *Handler) call(a *answer, r *http.Request, b *body, op *operation) (even
 
 // execute validates the input v of an authenticated request, authorizes the request, and runs the operation.
 func (h *Handler) execute(a *answer, r *http.Request, req *Request, op *operation, v shape.Value) (events Events, held bool) {
+	if s := auth.SessionOf(r.Context()); s != nil && s.Operation != "" && s.Operation != op.Name {
+		a.fail(Validation("The parameters and headers select " + op.Name + " instead of " + s.Operation + "."))
+		return nil, false
+	}
 	if op.Input != nil {
 		if message := shape.Validate(op.Input, v, op.api.Namespace); message != "" {
 			a.fail(Validation(message))

@@ -32,7 +32,7 @@ func Of(c *auth.Caller) Principal {
 }
 
 // Caller returns p as a caller. The realm's account must be that of the caller who was given to [Of],
-// because nothing compares it with the key's.
+// because Authorize does not compare it with the key's.
 func (p Principal) Caller(realm stream.Realm) *auth.Caller {
 	return &auth.Caller{Realm: realm, AccessKeyID: p.AccessKeyID, User: p.User, Source: p.Source, Secure: p.Secure}
 }

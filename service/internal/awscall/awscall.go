@@ -88,6 +88,7 @@ func (s Session) Do(ctx context.Context, call Call, output any) error {
 	if !ok {
 		return &awsapi.Error{Code: awsapi.CodeUnknownOperation, Message: fmt.Sprintf("The API %.100q has no operation %.100q that a service can call.", call.API, call.Operation)}
 	}
+	s.as.Operation = op.Name
 	request, err := op.request(auth.WithSession(ctx, s.as), call, s.as.Caller.Region)
 	if err != nil {
 		return err
