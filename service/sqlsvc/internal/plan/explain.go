@@ -15,8 +15,8 @@ func Explain(n Node) string {
 	var write func(Node, int)
 	write = func(n Node, depth int) {
 		fmt.Fprintf(&b, "%*s%s\n", 2*depth, "", describe(n))
-		for _, input := range n.Inputs() {
-			write(input, depth+1)
+		for _, input := range n.inputs() {
+			write(*input, depth+1)
 		}
 	}
 	write(n, 0)

@@ -24,45 +24,6 @@ func (s *Script) Optimize() {
 	}
 }
 
-// inputSlots returns the fields of n that hold its inputs.
-func inputSlots(n Node) (slots []*Node) {
-	switch n := n.(type) {
-	case *Union:
-		for i := range n.Branches {
-			slots = append(slots, &n.Branches[i])
-		}
-	case *Join:
-		return []*Node{&n.Left, &n.Right}
-	case *Lookup:
-		return []*Node{&n.Input, &n.Table}
-	case *Filter:
-		return []*Node{&n.Input}
-	case *Project:
-		return []*Node{&n.Input}
-	case *Aggregate:
-		return []*Node{&n.Input}
-	case *Stagger:
-		return []*Node{&n.Input}
-	case *Sliding:
-		return []*Node{&n.Input}
-	case *Sort:
-		return []*Node{&n.Input}
-	case *Distinct:
-		return []*Node{&n.Input}
-	case *TopK:
-		return []*Node{&n.Input}
-	case *CountDistinct:
-		return []*Node{&n.Input}
-	case *Forest:
-		return []*Node{&n.Input}
-	case *Hotspots:
-		return []*Node{&n.Input}
-	case *GroupRank:
-		return []*Node{&n.Input}
-	}
-	return slots
-}
-
 // expressionSlots returns the fields of a node with one input that hold expressions over that
 // input's columns. Some may be nil.
 func expressionSlots(n Node) (slots []**expr.Expr) {

@@ -54,6 +54,6 @@ type Pump struct {
 type Node interface {
 	// Types returns the types of the columns that the node emits.
 	Types() []value.Type
-	// Inputs returns the nodes that the node reads.
-	Inputs() []Node
+	// inputs returns the fields that hold the nodes that the node reads.
+	inputs() []*Node
 }

@@ -85,14 +85,14 @@ func (s *Script) prune(n Node, needed []bool) (Node, positions) {
 		moved = s.pruneInput(n, needed, s.prune)
 	default: // it emits its input's columns, and perhaps more
 		moved = s.pruneInput(n, needed, s.narrow)
-		moved = moved.followedBy(len(n.Inputs()[0].Types()), len(needed)-len(moved))
+		moved = moved.followedBy(len((*n.inputs()[0]).Types()), len(needed)-len(moved))
 	}
 	return n, moved
 }
 
 // pruneInput reduces the only input of n to what n reads, and what it passes on to its parent.
 func (s *Script) pruneInput(n Node, passed []bool, reduce func(Node, []bool) (Node, positions)) (moved positions) {
-	input, exprs, columns := inputSlots(n)[0], expressionSlots(n), columnSlots(n)
+	input, exprs, columns := n.inputs()[0], expressionSlots(n), columnSlots(n)
 	needed := make([]bool, len((*input).Types()))
 	copy(needed, passed)
 	for _, e := range exprs {

@@ -38,7 +38,7 @@ func pushDown(n Node, conditions []*expr.Expr) Node {
 			filterLeft: n.Kind == Inner, filterRight: true,
 		}.apply(conditions))
 	}
-	for _, input := range inputSlots(n) {
+	for _, input := range n.inputs() {
 		*input = pushDown(*input, nil)
 	}
 	return filter(n, conditions)

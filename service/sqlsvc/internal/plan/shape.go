@@ -11,24 +11,30 @@ var (
 	longText = value.Type{Kind: value.VarChar, Length: value.MaxLength}
 )
 
-func (n *Scan) Inputs() []Node          { return nil }
-func (n *Table) Inputs() []Node         { return nil }
-func (n *Values) Inputs() []Node        { return nil }
-func (n *Filter) Inputs() []Node        { return []Node{n.Input} }
-func (n *Project) Inputs() []Node       { return []Node{n.Input} }
-func (n *Union) Inputs() []Node         { return n.Branches }
-func (n *Aggregate) Inputs() []Node     { return []Node{n.Input} }
-func (n *Stagger) Inputs() []Node       { return []Node{n.Input} }
-func (n *Sliding) Inputs() []Node       { return []Node{n.Input} }
-func (n *Sort) Inputs() []Node          { return []Node{n.Input} }
-func (n *Distinct) Inputs() []Node      { return []Node{n.Input} }
-func (n *Join) Inputs() []Node          { return []Node{n.Left, n.Right} }
-func (n *TopK) Inputs() []Node          { return []Node{n.Input} }
-func (n *CountDistinct) Inputs() []Node { return []Node{n.Input} }
-func (n *Hotspots) Inputs() []Node      { return []Node{n.Input} }
-func (n *GroupRank) Inputs() []Node     { return []Node{n.Input} }
-func (n *Lookup) Inputs() []Node        { return []Node{n.Input, n.Table} }
-func (n *Forest) Inputs() []Node        { return []Node{n.Input} }
+func (n *Scan) inputs() []*Node          { return nil }
+func (n *Table) inputs() []*Node         { return nil }
+func (n *Values) inputs() []*Node        { return nil }
+func (n *Filter) inputs() []*Node        { return []*Node{&n.Input} }
+func (n *Project) inputs() []*Node       { return []*Node{&n.Input} }
+func (n *Aggregate) inputs() []*Node     { return []*Node{&n.Input} }
+func (n *Stagger) inputs() []*Node       { return []*Node{&n.Input} }
+func (n *Sliding) inputs() []*Node       { return []*Node{&n.Input} }
+func (n *Sort) inputs() []*Node          { return []*Node{&n.Input} }
+func (n *Distinct) inputs() []*Node      { return []*Node{&n.Input} }
+func (n *Join) inputs() []*Node          { return []*Node{&n.Left, &n.Right} }
+func (n *TopK) inputs() []*Node          { return []*Node{&n.Input} }
+func (n *CountDistinct) inputs() []*Node { return []*Node{&n.Input} }
+func (n *Hotspots) inputs() []*Node      { return []*Node{&n.Input} }
+func (n *GroupRank) inputs() []*Node     { return []*Node{&n.Input} }
+func (n *Lookup) inputs() []*Node        { return []*Node{&n.Input, &n.Table} }
+func (n *Forest) inputs() []*Node        { return []*Node{&n.Input} }
+
+func (n *Union) inputs() (slots []*Node) {
+	for i := range n.Branches {
+		slots = append(slots, &n.Branches[i])
+	}
+	return slots
+}
 
 func (n *Scan) Types() []value.Type          { return columnTypes(n.Columns) }
 func (n *Table) Types() []value.Type         { return columnTypes(n.Columns) }
@@ -88,7 +94,7 @@ func withCalls(types []value.Type, calls []Call) []value.Type {
 // Walk calls visit for n and every node below it, parents first.
 func Walk(n Node, visit func(Node)) {
 	visit(n)
-	for _, input := range n.Inputs() {
-		Walk(input, visit)
+	for _, input := range n.inputs() {
+		Walk(*input, visit)
 	}
 }
