@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/service/internal/fanout"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/usage"
@@ -35,36 +33,22 @@ type reader struct {
 func (s *metrics) NewReader() cloudwatch.Reader { return s.newReader() }
 
 func (s *metrics) newReader() *reader {
-	c := s.local.cluster
-	r := &reader{metrics: s, nodes: []string{c.NodeID()}}
-	for _, n := range c.Topology().Nodes {
-		if !c.Standalone() && n.State != metadata.NodeRemoved && n.ID != c.NodeID() {
-			r.nodes = append(r.nodes, n.ID)
-		}
-	}
-	return r
+	return &reader{metrics: s, nodes: fanout.Nodes(s.local.cluster)}
 }
 
 // askAll runs a call on all nodes at once and returns the responses that arrive.
 func askAll[Req, Resp any](ctx context.Context, r *reader, call cluster.Call[Req, Resp], req Req) (responses []Resp) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	var mu sync.Mutex
-	var calls sync.WaitGroup
-	for _, node := range r.nodes {
-		calls.Go(supervise.Func(ctx, func() {
-			response, err := cluster.AtNode(ctx, r.local.cluster, node, call, req)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				r.log.Debug("cannot read a node's metrics", "node", node, "error", err)
-				r.failed = append(r.failed, node)
-			} else {
-				responses = append(responses, response)
-			}
-		}))
+	ask := func(node string) (Resp, error) { return cluster.AtNode(ctx, r.local.cluster, node, call, req) }
+	for _, result := range fanout.Ask(ctx, r.nodes, ask) {
+		if result.Err != nil {
+			r.log.Debug("cannot read a node's metrics", "node", result.Node, "error", result.Err)
+			r.failed = append(r.failed, result.Node)
+		} else {
+			responses = append(responses, result.Value)
+		}
 	}
-	calls.Wait()
 	r.nodes = slices.DeleteFunc(r.nodes, func(node string) bool { return slices.Contains(r.failed, node) })
 	return responses
 }

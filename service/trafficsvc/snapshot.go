@@ -5,14 +5,12 @@ import (
 	"context"
 	"math"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/quota"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service/internal/fanout"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -65,29 +63,23 @@ func (s *server) snapshot(ctx context.Context) (*snapshot, error) {
 func (s *server) askNodes(ctx context.Context) (shares []shardRates, missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	var mu sync.Mutex
-	var calls sync.WaitGroup
 	c := s.env.Broker.Cluster()
-	for _, n := range c.Topology().Nodes {
-		if c.Standalone() || n.State == metadata.NodeRemoved || n.ID == c.NodeID() {
-			continue
+	ask := func(node string) ([]shardRates, error) {
+		if node == c.NodeID() {
+			return s.sampler.rates(), nil
 		}
-		calls.Go(supervise.Func(ctx, func() {
-			theirs, err := callRates.At(ctx, s.env.Broker, n.ID, struct{}{})
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				s.env.Logger.Debug("cannot read a node's traffic", "node", n.ID, "error", err)
-				missing = append(missing, n.ID)
-				return
-			}
-			shares = append(shares, theirs...)
-		}))
+		return callRates.At(ctx, s.env.Broker, node, struct{}{})
 	}
-	own := s.sampler.rates()
-	calls.Wait()
+	for _, r := range fanout.Ask(ctx, fanout.Nodes(c), ask) {
+		if r.Err != nil {
+			s.env.Logger.Debug("cannot read a node's traffic", "node", r.Node, "error", r.Err)
+			missing = append(missing, r.Node)
+		} else {
+			shares = append(shares, r.Value...)
+		}
+	}
 	slices.Sort(missing)
-	return append(shares, own...), missing
+	return shares, missing
 }
 
 // merge adds up the nodes' shares of each shard. It reorders shares.
