@@ -74,27 +74,16 @@ func (r *request) check() error {
 	return nil
 }
 
-func appendInts(b []byte, values ...int64) []byte {
-	for _, v := range values {
-		b = binary.AppendUvarint(b, uint64(v))
-	}
-	return b
-}
-
-func appendSized[T string | []byte](b []byte, value T) []byte {
-	return append(appendInts(b, int64(len(value))), value...)
-}
-
 func (r *request) encode() []byte {
 	b := append(make([]byte, 0, 64+len(r.handles)*(1+handleChars)), messageVersion, byte(r.op), byte(r.lane))
-	b = appendSized(binary.AppendUvarint(b, r.id), r.name)
-	b = appendInts(b, int64(r.limit), int64(r.maxBytes), r.wait.Milliseconds(), int64(len(r.timeouts)))
+	b = varint.AppendSized(binary.AppendUvarint(b, r.id), r.name)
+	b = varint.Append(b, int64(r.limit), int64(r.maxBytes), r.wait.Milliseconds(), int64(len(r.timeouts)))
 	for _, t := range r.timeouts {
-		b = appendInts(b, t.Milliseconds())
+		b = varint.Append(b, t.Milliseconds())
 	}
-	b = appendInts(b, int64(len(r.handles)))
+	b = varint.Append(b, int64(len(r.handles)))
 	for _, h := range r.handles {
-		b = appendSized(b, h[:min(len(h), handleChars+1)]) // an overlong handle stays invalid
+		b = varint.AppendSized(b, h[:min(len(h), handleChars+1)]) // an overlong handle stays invalid
 	}
 	return b
 }
@@ -137,12 +126,12 @@ func (r *response) encode(op operation) ([]byte, error) {
 	for i := range r.records {
 		size += 2*handleChars + len(r.records[i].PartitionKey) + len(r.records[i].Data)
 	}
-	b := appendInts(make([]byte, 0, size), int64(len(r.records)))
+	b := varint.Append(make([]byte, 0, size), int64(len(r.records)))
 	for i := range r.records {
 		rec := &r.records[i]
-		b = appendInts(b, int64(rec.Sequence.Shard), int64(rec.Sequence.Position), rec.Sequence.CreatedSec,
+		b = varint.Append(b, int64(rec.Sequence.Shard), int64(rec.Sequence.Position), rec.Sequence.CreatedSec,
 			rec.ArrivedMs, rec.FirstReceivedMs, int64(rec.Receives))
-		b = appendSized(appendSized(appendSized(b, rec.Handle), rec.PartitionKey), rec.Data)
+		b = varint.AppendSized(varint.AppendSized(varint.AppendSized(b, rec.Handle), rec.PartitionKey), rec.Data)
 	}
 	for _, outcome := range r.outcomes {
 		b = append(b, byte(outcome))

@@ -2,7 +2,6 @@ package feed
 
 import (
 	"context"
-	"encoding/binary"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
@@ -95,17 +94,10 @@ func (s Source) pollHere(ctx context.Context, req pollRequest) ([]polled, error)
 
 var errPoll = stream.Errorf(stream.CodeInternal, "cannot decode a queue's poll from another node, which may run a newer version")
 
-func appendUints(b []byte, values ...uint64) []byte {
-	for _, v := range values {
-		b = binary.AppendUvarint(b, v)
-	}
-	return b
-}
-
 func (s Source) encodePoll(req pollRequest) []byte {
-	b := appendUints(nil, pollVersion, uint64(s.Stream), uint64(s.StartMs), uint64(req.Group), uint64(req.WaitMs), uint64(req.maxBytes))
+	b := varint.Append(nil, pollVersion, uint64(s.Stream), uint64(s.StartMs), uint64(req.Group), uint64(req.WaitMs), uint64(req.maxBytes))
 	for _, p := range req.Places {
-		b = appendUints(b, uint64(p.Shard.Index), uint64(p.Next))
+		b = varint.Append(b, uint64(p.Shard.Index), uint64(p.Next))
 	}
 	return b
 }
@@ -135,16 +127,16 @@ func encodePolled(results []polled) []byte {
 	for _, r := range results {
 		c, more := r.chunk, uint64(0)
 		if c == nil {
-			b = appendUints(b, uint64(r.place), 0)
+			b = varint.Append(b, uint64(r.place), 0)
 			continue
 		}
 		if c.more {
 			more = 1
 		}
-		b = appendUints(b, uint64(r.place), uint64(len(c.records)), uint64(c.next), more, uint64(c.records[0].Sequence.CreatedSec))
+		b = varint.Append(b, uint64(r.place), uint64(len(c.records)), uint64(c.next), more, uint64(c.records[0].Sequence.CreatedSec))
 		for _, rec := range c.records {
-			b = append(appendUints(b, uint64(rec.Sequence.Position), uint64(rec.ArrivedMs), uint64(len(rec.PartitionKey))), rec.PartitionKey...)
-			b = append(appendUints(b, uint64(len(rec.Data))), rec.Data...)
+			b = varint.Append(b, uint64(rec.Sequence.Position), uint64(rec.ArrivedMs))
+			b = varint.AppendSized(varint.AppendSized(b, rec.PartitionKey), rec.Data)
 		}
 	}
 	return b

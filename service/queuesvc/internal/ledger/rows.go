@@ -29,7 +29,7 @@ func (l *Ledger) Flush() (t kv.Txn) {
 			delete(l.shards, s.index)
 			continue
 		}
-		value := appendUints([]byte{rowVersion}, uint64(s.next), uint64(s.oldestMs), s.parked[Live], s.parked[Dead], s.parkedDelivery)
+		value := varint.Append([]byte{rowVersion}, uint64(s.next), uint64(s.oldestMs), s.parked[Live], s.parked[Dead], s.parkedDelivery)
 		t.Put = append(t.Put, kv.Put{Key: l.keys.shard(s.index), Value: value})
 	}
 	t.Put = append(t.Put, kv.Put{Key: l.keys.Head(), Value: l.Head.encode()})
@@ -55,22 +55,15 @@ func (l *Ledger) flushPage(t *kv.Txn, p *Page) {
 	}
 }
 
-func appendUints(b []byte, values ...uint64) []byte {
-	for _, v := range values {
-		b = binary.AppendUvarint(b, v)
-	}
-	return b
-}
-
 func (h *Head) counters() [8]*uint64 {
 	return [...]*uint64{&h.Serial, &h.Received, &h.Redelivered, &h.Acknowledged, &h.DeadLettered, &h.Restored, &h.Discarded, &h.Expired}
 }
 
 func (h *Head) encode() []byte {
 	b := append(append(make([]byte, 0, 64), rowVersion), h.Secret[:]...)
-	b = appendUints(b, uint64(h.ClockMs), uint64(h.WallMs))
+	b = varint.Append(b, uint64(h.ClockMs), uint64(h.WallMs))
 	for _, c := range h.counters() {
-		b = appendUints(b, *c)
+		b = varint.Append(b, *c)
 	}
 	return b
 }
@@ -79,7 +72,7 @@ func encodeSpans(spans []span) []byte {
 	b := append(make([]byte, 0, 1+20*len(spans)), rowVersion)
 	for _, s := range spans {
 		b = append(b, byte(s.first), byte(s.end-1))
-		b = appendUints(b, s.Delivery, uint64(s.DeadlineMs), uint64(s.FirstReceivedMs), uint64(s.Receives))
+		b = varint.Append(b, s.Delivery, uint64(s.DeadlineMs), uint64(s.FirstReceivedMs), uint64(s.Receives))
 	}
 	return b
 }

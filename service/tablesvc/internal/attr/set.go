@@ -1,6 +1,10 @@
 package attr
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/runnel-io/runnel/internal/lib/varint"
+)
 
 // newSet returns a set of the given payloads, which must be ascending. Sets are never empty, so the
 // result is absent if there are no members.
@@ -10,7 +14,7 @@ func newSet(t Type, members []string) Value {
 	}
 	var payload []byte
 	for _, member := range members {
-		payload = appendBytes(payload, member)
+		payload = varint.AppendSized(payload, member)
 	}
 	return Value{t, string(payload)}
 }

@@ -1,9 +1,10 @@
 package attr
 
 import (
-	"encoding/binary"
 	"errors"
 	"slices"
+
+	"github.com/runnel-io/runnel/internal/lib/varint"
 )
 
 // The storage encoding, also drawn in docs/format/tables.md:
@@ -37,15 +38,13 @@ func (it Item) appendFields(dst []byte) []byte {
 	}
 	dst = slices.Grow(dst, estimate)
 	for _, f := range it {
-		dst = appendValue(appendBytes(dst, f.Name), f.Value)
+		dst = appendValue(varint.AppendSized(dst, f.Name), f.Value)
 	}
 	return dst
 }
 
-func appendValue(dst []byte, v Value) []byte { return appendBytes(append(dst, byte(v.typ)), v.payload) }
-
-func appendBytes(dst []byte, s string) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
+func appendValue(dst []byte, v Value) []byte {
+	return varint.AppendSized(append(dst, byte(v.typ)), v.payload)
 }
 
 // DecodeItem reverses Item.Encode. The result does not alias data.
