@@ -3,6 +3,8 @@ package decimal
 import (
 	"math"
 	"strconv"
+
+	"github.com/runnel-io/runnel/internal/lib/numeral"
 )
 
 // Append appends n with all the digits of its scale.
@@ -24,14 +26,8 @@ func Append(b []byte, n int64, scale int) []byte {
 // Parse reads a number with an optional sign, fraction and exponent, and rounds it to scale. exact
 // reports whether rounding lost nothing. The error is strconv.ErrSyntax or strconv.ErrRange.
 func Parse(s string, scale int) (n int64, exact bool, err error) {
-	negative, s := cutSign(s)
-	integer, s := cutDigits(s)
-	var fraction string
-	if s != "" && s[0] == '.' {
-		fraction, s = cutDigits(s[1:])
-	}
-	exponent, ok := parseExponent(s)
-	if !ok || integer == "" && fraction == "" {
+	negative, integer, fraction, exponent, ok := numeral.Split(s)
+	if !ok {
 		return 0, false, strconv.ErrSyntax
 	}
 
@@ -64,37 +60,6 @@ func Parse(s string, scale int) (n int64, exact bool, err error) {
 		return 0, false, strconv.ErrRange
 	}
 	return n, exact, nil
-}
-
-// parseExponent reads all of s, which may be empty. It saturates beyond the length of any input.
-func parseExponent(s string) (exponent int, ok bool) {
-	if s == "" {
-		return 0, true
-	}
-	negative, rest := cutSign(s[1:])
-	digits, rest := cutDigits(rest)
-	for i := range len(digits) {
-		exponent = min(exponent*10+int(digits[i]-'0'), 1e8)
-	}
-	if negative {
-		exponent = -exponent
-	}
-	return exponent, (s[0] == 'e' || s[0] == 'E') && digits != "" && rest == ""
-}
-
-func cutSign(s string) (negative bool, rest string) {
-	if s != "" && (s[0] == '-' || s[0] == '+') {
-		return s[0] == '-', s[1:]
-	}
-	return false, s
-}
-
-func cutDigits(s string) (digits, rest string) {
-	i := 0
-	for i < len(s) && s[i]-'0' <= 9 {
-		i++
-	}
-	return s[:i], s[i:]
 }
 
 // ToFloat returns the float64 that is nearest to n.

@@ -3,6 +3,8 @@ package attr
 import (
 	"strconv"
 	"strings"
+
+	"github.com/runnel-io/runnel/internal/lib/numeral"
 )
 
 // A number's payload holds its digits in base 100, without leading or trailing zeros. With e as the
@@ -132,14 +134,8 @@ func validNumber(payload string) bool {
 
 // ParseNumber parses a decimal number with an optional sign, fraction and exponent.
 func ParseNumber(text string) (Value, error) {
-	negative, rest := cutSign(text)
-	whole, rest := cutDigits(rest)
-	var fraction string
-	if strings.HasPrefix(rest, ".") {
-		fraction, rest = cutDigits(rest[1:])
-	}
-	exponent, ok := parseExponent(rest)
-	if !ok || len(whole)+len(fraction) == 0 {
+	negative, whole, fraction, exponent, ok := numeral.Split(text)
+	if !ok {
 		return Value{}, Invalidf("The parameter cannot be converted to a numeric value: %s", text)
 	}
 	digits := strings.TrimLeft(whole+fraction, "0")
@@ -157,38 +153,6 @@ func ParseNumber(text string) (Value, error) {
 		pairs[high-power>>1] += digit
 	}
 	return pack(negative, high, pairs[:])
-}
-
-func cutSign(s string) (negative bool, rest string) {
-	if s != "" && (s[0] == '-' || s[0] == '+') {
-		return s[0] == '-', s[1:]
-	}
-	return false, s
-}
-
-func cutDigits(s string) (digits, rest string) {
-	i := 0
-	for i < len(s) && '0' <= s[i] && s[i] <= '9' {
-		i++
-	}
-	return s[:i], s[i:]
-}
-
-// parseExponent parses "" or an exponent such as "e-5". It saturates at a value that no request
-// has enough zeros to bring back into range.
-func parseExponent(s string) (exponent int, ok bool) {
-	if s == "" || s[0] != 'e' && s[0] != 'E' {
-		return 0, s == ""
-	}
-	negative, rest := cutSign(s[1:])
-	digits, rest := cutDigits(rest)
-	for i := range len(digits) {
-		exponent = min(exponent*10+int(digits[i]-'0'), 1<<27)
-	}
-	if negative {
-		exponent = -exponent
-	}
-	return exponent, digits != "" && rest == ""
 }
 
 // appendText appends d without an exponent and without redundant zeros.
