@@ -178,9 +178,6 @@ func TestCompositeKeysKeepOrderAndPrefixes(t *testing.T) {
 		if bytes.HasPrefix(keyA, AppendKeyPrefix(nil, Binary(b))) != strings.HasPrefix(a, b) {
 			t.Fatalf("begins_with(%q, %q) is wrong", a, b)
 		}
-		if v, rest, err := CutKey(keyA, B); v != Binary(a) || string(rest) != suffix {
-			t.Fatalf("key %x decodes as %s, %x, %v", keyA, v, rest, err)
-		}
 	}
 }
 
@@ -193,11 +190,6 @@ func TestCorruptionIsReported(t *testing.T) {
 	} {
 		if it, err := DecodeItem(must(hex.DecodeString(stored))); err != ErrCorrupt {
 			t.Errorf("%s decodes as %s, %v", stored, it, err)
-		}
-	}
-	for _, key := range []string{"\x80", "\x80\x00", "\x80\x00\x02", "\x00\x01"} {
-		if v, _, err := CutKey([]byte(key), N); err != ErrCorrupt {
-			t.Errorf("key %x decodes as %s, %v", key, v, err)
 		}
 	}
 }

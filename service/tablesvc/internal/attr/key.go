@@ -1,7 +1,6 @@
 package attr
 
 import (
-	"bytes"
 	"strings"
 )
 
@@ -24,26 +23,5 @@ func AppendKeyPrefix(dst []byte, v Value) []byte {
 			return dst
 		}
 		dst, rest = append(dst, 0, keyZero), after
-	}
-}
-
-// CutKey decodes a value of type t from the start of a key and returns the bytes that follow it.
-func CutKey(key []byte, t Type) (v Value, rest []byte, err error) {
-	var payload strings.Builder
-	for {
-		i := bytes.IndexByte(key, 0)
-		if i < 0 || i+1 == len(key) {
-			return Value{}, nil, ErrCorrupt
-		}
-		if key[i+1] == keyZero {
-			payload.Write(key[:i+1])
-			key = key[i+2:]
-			continue
-		}
-		payload.Write(key[:i])
-		if v = (Value{t, payload.String()}); key[i+1] != keyEnd || !t.IsOrdered() || !v.valid(1) {
-			return Value{}, nil, ErrCorrupt
-		}
-		return v, key[i+2:], nil
 	}
 }
