@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/usage"
@@ -32,7 +33,7 @@ type Recorder struct {
 	cluster   *cluster.Cluster
 	monitor   *supervise.Monitor
 	startedMs int64
-	wake      chan struct{} // signals that there are new samples, or that the tables must shrink
+	wake      wake.Signal // signals that there are new samples, or that the tables must shrink
 
 	builtIn, custom series.Table
 	markers         *markers     // of the unsaved samples in custom
@@ -46,11 +47,11 @@ type Recorder struct {
 // service uses about memoryBytes, or 32 MiB if that is 0.
 func NewRecorder(c *cluster.Cluster, home stream.Realm, memoryBytes int64) *Recorder {
 	r := &Recorder{
-		cluster: c, monitor: c.Supervisor().Service(supervise.Metrics), startedMs: c.NowMs(), wake: make(chan struct{}, 1),
+		cluster: c, monitor: c.Supervisor().Service(supervise.Metrics), startedMs: c.NowMs(), wake: wake.New(),
 	}
 	r.markers = newMarkers(c, r.startedMs)
 	r.memoryBytes.Store(cmp.Or(memoryBytes, defaultMemory))
-	r.Meter = usage.NewMeter(home, c.Now, r.signal)
+	r.Meter = usage.NewMeter(home, c.Now, r.wake.Notify)
 	usage.Supervise(r.Meter, r.monitor)
 	cluster.Handle(c, callRead, supervise.Handler(r.monitor, r.serveRead))
 	cluster.Handle(c, callList, supervise.Handler(r.monitor, r.serveList))
@@ -66,14 +67,7 @@ func (r *Recorder) balance(share *memory.Share) {
 	share.Set(r.builtIn.Status().Bytes + r.custom.Status().Bytes)
 	r.memoryBytes.Store(share.Capacity())
 	if share.Excess() > 0 {
-		r.signal() // the tables must shrink even if no samples arrive
-	}
-}
-
-func (r *Recorder) signal() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
+		r.wake.Notify() // the tables must shrink even if no samples arrive
 	}
 }
 

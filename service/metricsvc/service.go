@@ -22,6 +22,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/jobs"
@@ -50,7 +51,7 @@ type metrics struct {
 	local    *Recorder
 	store    store.Store
 	exporter *exporter
-	saveNow  chan struct{} // signals that a put waits for a save
+	saveNow  wake.Signal // signals that a put waits for a save
 
 	nodeRemovedMs atomic.Int64 // when this node last saw a member removed
 	saveFailing   bool         // used only by Run
@@ -64,7 +65,7 @@ func New(env *service.Env, r *Recorder) service.Service {
 	env.Memory.OnBalance(supervise.Func(r.monitor.Context(context.Background()), func() { r.balance(env.Memory.Share(memory.Metrics)) }))
 	return &metrics{
 		env: env, log: env.Logger.With("part", "cloudwatch"), local: r,
-		store: store.Store{KV: env.KV, NodeID: env.NodeID}, exporter: newExporter(env.Now), saveNow: make(chan struct{}, 1),
+		store: store.Store{KV: env.KV, NodeID: env.NodeID}, exporter: newExporter(env.Now), saveNow: wake.New(),
 	}
 }
 
@@ -77,7 +78,7 @@ func (s *metrics) Register(r *service.Registry) error {
 
 // Put implements cloudwatch.Backend.
 func (s *metrics) Put(data []series.Datum) error {
-	defer s.local.signal()
+	defer s.local.wake.Notify()
 	next, fallBack, err := s.add(data)
 	if fallBack != nil && (next == nil || !s.await(next)) {
 		fallBack()
@@ -87,11 +88,8 @@ func (s *metrics) Put(data []series.Datum) error {
 
 // await has a round begin at once, and reports whether it has saved everything within markerWait.
 func (s *metrics) await(r *round) bool {
-	select {
-	case s.saveNow <- struct{}{}:
-	default:
-	}
-	s.local.signal()
+	s.saveNow.Notify()
+	s.local.wake.Notify()
 	select {
 	case <-r.done:
 		return r.saved
@@ -123,7 +121,7 @@ func (s *metrics) Run(ctx context.Context) error {
 		Logger: s.log, Warning: "cannot delete expired custom metrics; retrying in an hour",
 	}
 	if s.local.markers.unreported.Load() {
-		s.local.signal()
+		s.local.wake.Notify()
 	}
 	jobs.Run(ctx, s.saveLoop, expiry.Repeat, s.watchMembers)
 
@@ -147,7 +145,7 @@ func (s *metrics) Run(ctx context.Context) error {
 // saveLoop sleeps until there are samples, and then handles them at most once in saveEvery, unless
 // a put waits.
 func (s *metrics) saveLoop(ctx context.Context) {
-	defer s.local.signal() // after a panic, the next attempt must handle the samples
+	defer s.local.wake.Notify() // after a panic, the next attempt must handle the samples
 	for {
 		select {
 		case <-s.local.wake:
@@ -174,7 +172,7 @@ func (s *metrics) saveRound(ctx context.Context, nowMs int64) error {
 	r, saved := s.local.markers.begin(nowMs), false
 	defer func() {
 		if s.local.markers.finish(r, saved) {
-			s.local.signal()
+			s.local.wake.Notify()
 		}
 	}()
 	err := s.store.Save(ctx, &s.local.custom)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/feed"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 	"github.com/runnel-io/runnel/stream"
@@ -39,7 +40,7 @@ type dispatcher struct {
 	source    feed.Source
 
 	receiveCalls, otherCalls atomic.Int32
-	wakeup                   chan struct{}
+	wakeup                   wake.Signal
 	expired                  expiredLog
 
 	mu       sync.Mutex
@@ -66,16 +67,11 @@ type dispatcher struct {
 }
 
 func newDispatcher(m *Manager, id uint64, name string) *dispatcher {
-	return &dispatcher{m: m, name: name, keys: ledger.Keys(id), loaded: make(chan struct{}), wakeup: make(chan struct{}, 1), used: time.Now()}
+	return &dispatcher{m: m, name: name, keys: ledger.Keys(id), loaded: make(chan struct{}), wakeup: wake.New(), used: time.Now()}
 }
 
 // wake causes another round.
-func (d *dispatcher) wake() {
-	select {
-	case d.wakeup <- struct{}{}:
-	default:
-	}
-}
+func (d *dispatcher) wake() { d.wakeup.Notify() }
 
 // run serves the queue until an error, or a panic here or in the feed, stops the dispatcher.
 func (d *dispatcher) run() {

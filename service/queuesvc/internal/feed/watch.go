@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 	"github.com/runnel-io/runnel/service/internal/shardscan"
 )
 
@@ -28,7 +29,7 @@ type group struct {
 
 	polled    bool               // a poll has returned
 	interrupt context.CancelFunc // ends the current poll, so that the next includes more shards
-	quiet     chan struct{}      // signalled when the last read ends
+	quiet     wake.Signal        // signalled when the last read ends
 }
 
 func (s *shard) watched() bool { return !s.behind && !s.ended && !s.ahead.active }
@@ -38,10 +39,7 @@ func (g *group) readEnded(s *shard) {
 		g.interrupt()
 	}
 	if g.reads == 0 {
-		select {
-		case g.quiet <- struct{}{}:
-		default:
-		}
+		g.quiet.Notify()
 	}
 }
 
@@ -93,7 +91,7 @@ func (f *Feed) group(id uint32) *group {
 	if i := slices.IndexFunc(f.groups, func(g *group) bool { return g.id == id }); i >= 0 {
 		return f.groups[i]
 	}
-	g := &group{id: id, interrupt: func() {}, quiet: make(chan struct{}, 1)}
+	g := &group{id: id, interrupt: func() {}, quiet: wake.New()}
 	if f.groups = append(f.groups, g); f.started {
 		f.spawn(func() { f.watch(g) })
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
@@ -42,7 +43,7 @@ type session struct {
 	id    string // of the queue; another queue of the same name ends the session
 
 	credit   atomic.Int64
-	granted  chan struct{} // signals new credit
+	granted  wake.Signal // signals new credit
 	settling *semaphore.Weighted
 
 	end     context.CancelCauseFunc
@@ -67,7 +68,7 @@ func (s *Server) ConsumeQueue(call runnelv1.QueueService_ConsumeQueueServer) err
 	}
 	c := &session{
 		Server: s, call: call, start: first.GetStart(), ref: ref,
-		granted: make(chan struct{}, 1), settling: semaphore.NewWeighted(settlingBytes),
+		granted: wake.New(), settling: semaphore.NewWeighted(settlingBytes),
 	}
 	if err := c.run(first); err != io.EOF { // only the client's own end of the stream is a success
 		return wire.Status(err)
@@ -127,10 +128,7 @@ func (c *session) accept(req *runnelv1.ConsumeQueueRequest) error {
 			return invalid("unused credit must not exceed %d records", maxCredit)
 		}
 		c.credit.Add(n)
-		select {
-		case c.granted <- struct{}{}:
-		default:
-		}
+		c.granted.Notify()
 	}
 	if req.GetSettlement() == nil {
 		return nil

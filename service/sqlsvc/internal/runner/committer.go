@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 	"github.com/runnel-io/runnel/stream"
@@ -21,10 +22,10 @@ const commitDelay = time.Second
 type committer struct {
 	session *session
 	lease   *checkpoint.Lease
-	queued  map[string]signal           // wakes the sender of each function output
+	queued  map[string]wake.Signal      // wakes the sender of each function output
 	backlog map[checkpoint.Target]int64 // an upper bound on the undelivered bytes
 
-	added, advanced signal
+	added, advanced wake.Signal
 
 	mu        sync.Mutex
 	next      *pendingChange
@@ -42,8 +43,8 @@ type pendingChange struct {
 func newCommitter(s *session, lease *checkpoint.Lease) *committer {
 	lease.OnRetry = func(err error) { s.meter.report("checkpoint", err) }
 	return &committer{
-		session: s, lease: lease, queued: map[string]signal{}, backlog: map[checkpoint.Target]int64{},
-		added: newSignal(), advanced: newSignal(), committed: lease.Progress().Cursor,
+		session: s, lease: lease, queued: map[string]wake.Signal{}, backlog: map[checkpoint.Target]int64{},
+		added: wake.New(), advanced: wake.New(), committed: lease.Progress().Cursor,
 	}
 }
 
@@ -90,7 +91,7 @@ func (c *committer) await(try func() bool) error {
 	}
 	for ctx := c.session.ctx; ctx.Err() == nil; {
 		done := locked()
-		if c.added.notify(); done {
+		if c.added.Notify(); done {
 			return nil
 		}
 		select {
@@ -118,14 +119,14 @@ func (c *committer) run() error {
 			}
 			continue
 		}
-		c.advanced.notify()
+		c.advanced.Notify()
 		if err := c.commit(ctx, p.Change); err != nil {
 			return err
 		}
 		c.mu.Lock()
 		c.busy, c.committed = false, p.Progress.Cursor
 		c.mu.Unlock()
-		c.advanced.notify()
+		c.advanced.Notify()
 	}
 	return nil
 }
@@ -165,7 +166,7 @@ func (c *committer) commit(ctx context.Context, change checkpoint.Change) error 
 			bytes += r.Size() + recordOverhead
 		}
 		c.backlog[o.Target] += int64(bytes)
-		c.queued[o.Target.Queue].notify()
+		c.queued[o.Target.Queue].Notify()
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
@@ -28,7 +29,7 @@ func (s *session) queues() (targets []checkpoint.Target) {
 func (s *session) startFunctions() {
 	for i, o := range s.app.Outputs {
 		if o.Destination.Kind == app.Function {
-			f := &functionSender{session: s, output: o, index: i, queued: newSignal()}
+			f := &functionSender{session: s, output: o, index: i, queued: wake.New()}
 			s.committer.queued[o.ID] = f.queued
 			s.spawn(f.run)
 		}
@@ -40,7 +41,7 @@ type functionSender struct {
 	session *session
 	output  app.Output
 	index   int
-	queued  signal
+	queued  wake.Signal
 }
 
 func (f *functionSender) run() error {

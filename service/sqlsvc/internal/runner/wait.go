@@ -7,18 +7,6 @@ import (
 	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
-// signal wakes one goroutine. Notifications are kept until they are received, but do not add up.
-type signal chan struct{}
-
-func newSignal() signal { return make(signal, 1) }
-
-func (s signal) notify() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
-}
-
 // backoff is the last pause between attempts. The zero value precedes the first.
 type backoff time.Duration
 
