@@ -12,8 +12,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-func (c *Client) streams() runnelv1.StreamServiceClient {
-	return runnelv1.NewStreamServiceClient(c.routing.next().conn)
+func (c *Client) streams(kind callKind) runnelv1.StreamServiceClient {
+	return runnelv1.NewStreamServiceClient(unaryConn{c, kind})
 }
 
 // change runs a call that changes something: if its answer is lost, its outcome is unknown.
@@ -78,36 +78,22 @@ func outcome(err error) error {
 // DeleteStream deletes a stream, its records and its registered consumers. Deletion is
 // asynchronous; use WaitDeleted to wait for it.
 func (c *Client) DeleteStream(ctx context.Context, name string) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.streams().DeleteStream(ctx, &runnelv1.DeleteStreamRequest{Name: name, EnforceConsumerDeletion: true})
-		return err
-	})
+	_, err := c.streams(mutating).DeleteStream(ctx, &runnelv1.DeleteStreamRequest{Name: name, EnforceConsumerDeletion: true})
+	return err
 }
 
 // DescribeStream returns the settings and status of a stream. It fails with stream.CodeNotFound if
 // the stream does not exist.
 func (c *Client) DescribeStream(ctx context.Context, name string) (StreamInfo, error) {
-	var info StreamInfo
-	err := c.look(ctx, func(ctx context.Context) error {
-		resp, err := c.streams().DescribeStream(ctx, &runnelv1.DescribeStreamRequest{Name: name})
-		info = streamInfo(resp.GetStream())
-		return err
-	})
-	return info, err
+	resp, err := c.streams(idempotent).DescribeStream(ctx, &runnelv1.DescribeStreamRequest{Name: name})
+	return streamInfo(resp.GetStream()), err
 }
 
 // ListStreams returns up to limit streams whose names sort after the given name, in name order. A
 // limit of 0 means 100. If more is true, call it again with the last name returned.
 func (c *Client) ListStreams(ctx context.Context, after string, limit int) (infos []StreamInfo, more bool, err error) {
-	err = c.look(ctx, func(ctx context.Context) error {
-		resp, err := c.streams().ListStreams(ctx, &runnelv1.ListStreamsRequest{After: after, Limit: count(limit)})
-		infos, more = nil, resp.GetMore()
-		for _, s := range resp.GetStreams() {
-			infos = append(infos, streamInfo(s))
-		}
-		return err
-	})
-	return infos, more, err
+	resp, err := c.streams(idempotent).ListStreams(ctx, &runnelv1.ListStreamsRequest{After: after, Limit: count(limit)})
+	return convertAll(resp.GetStreams(), streamInfo), resp.GetMore(), err
 }
 
 // ListShards returns all shards of a stream that match the filter, ordered by index. It fetches
@@ -119,11 +105,7 @@ func (c *Client) ListShards(ctx context.Context, name string, filter ShardFilter
 	var after *uint32
 	for {
 		req := &runnelv1.ListShardsRequest{Stream: name, Filter: filterMessage(filter), After: after}
-		var resp *runnelv1.ListShardsResponse
-		err := c.look(ctx, func(ctx context.Context) (err error) {
-			resp, err = c.streams().ListShards(ctx, req)
-			return err
-		})
+		resp, err := c.streams(idempotent).ListShards(ctx, req)
 		if err != nil {
 			return nil, err
 		}
@@ -144,35 +126,25 @@ func (c *Client) ListShards(ctx context.Context, name string, filter ShardFilter
 
 // SplitShard splits an open shard in two. The upper shard starts at the hash key at.
 func (c *Client) SplitShard(ctx context.Context, name, shard string, at stream.HashKey) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.streams().SplitShard(ctx, &runnelv1.SplitShardRequest{Stream: name, Shard: shard, At: hashMessage(at)})
-		return err
-	})
+	_, err := c.streams(mutating).SplitShard(ctx, &runnelv1.SplitShardRequest{Stream: name, Shard: shard, At: hashMessage(at)})
+	return err
 }
 
 // MergeShards merges two adjacent open shards into one.
 func (c *Client) MergeShards(ctx context.Context, name, shard, adjacent string) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.streams().MergeShards(ctx, &runnelv1.MergeShardsRequest{Stream: name, Shard: shard, AdjacentShard: adjacent})
-		return err
-	})
+	_, err := c.streams(mutating).MergeShards(ctx, &runnelv1.MergeShardsRequest{Stream: name, Shard: shard, AdjacentShard: adjacent})
+	return err
 }
 
 // UpdateShardCount splits and merges shards until the stream has target open shards. It returns the
 // shard count before the change. Use WaitActive to wait for the reshard to finish.
 func (c *Client) UpdateShardCount(ctx context.Context, name string, target int) (current int, err error) {
-	err = c.change(ctx, func(ctx context.Context) error {
-		resp, err := c.streams().UpdateShardCount(ctx, &runnelv1.UpdateShardCountRequest{Stream: name, Target: count(target)})
-		current = int(resp.GetCurrent())
-		return err
-	})
-	return current, err
+	resp, err := c.streams(mutating).UpdateShardCount(ctx, &runnelv1.UpdateShardCountRequest{Stream: name, Target: count(target)})
+	return int(resp.GetCurrent()), err
 }
 
 // SetRetention sets the retention period of a stream, from 24 to 8,760 hours.
 func (c *Client) SetRetention(ctx context.Context, name string, hours int) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.streams().SetRetention(ctx, &runnelv1.SetRetentionRequest{Stream: name, Hours: count(hours)})
-		return err
-	})
+	_, err := c.streams(mutating).SetRetention(ctx, &runnelv1.SetRetentionRequest{Stream: name, Hours: count(hours)})
+	return err
 }

@@ -139,44 +139,29 @@ type GroupMember struct {
 	Voter bool // counts toward the quorum; false for a learner
 }
 
-func (c *Client) cluster() runnelv1.ClusterServiceClient {
-	return runnelv1.NewClusterServiceClient(c.routing.next().conn)
+func (c *Client) cluster(kind callKind) runnelv1.ClusterServiceClient {
+	return runnelv1.NewClusterServiceClient(unaryConn{c, kind})
 }
 
 // Topology returns the cluster's nodes and their addresses. It is cheap, because the responding
 // node uses its local copy of the metadata. A standalone node rejects this and every other cluster
 // call with stream.CodeInvalidArgument.
 func (c *Client) Topology(ctx context.Context) (Topology, error) {
-	var t Topology
-	err := c.look(ctx, func(ctx context.Context) error {
-		resp, err := c.cluster().GetTopology(ctx, &runnelv1.GetTopologyRequest{})
-		t = Topology{Cluster: resp.GetClusterId()}
-		for _, n := range resp.GetNodes() {
-			t.Nodes = append(t.Nodes, clusterNode(n))
-		}
-		return err
-	})
-	return t, err
+	resp, err := c.cluster(idempotent).GetTopology(ctx, &runnelv1.GetTopologyRequest{})
+	return Topology{Cluster: resp.GetClusterId(), Nodes: convertAll(resp.GetNodes(), clusterNode)}, err
 }
 
 // ClusterStatus collects the status of every node. It can take a few seconds if some nodes do not
 // respond.
 func (c *Client) ClusterStatus(ctx context.Context) (ClusterStatus, error) {
-	var s ClusterStatus
-	err := c.look(ctx, func(ctx context.Context) error {
-		resp, err := c.cluster().GetClusterStatus(ctx, &runnelv1.GetClusterStatusRequest{})
-		s = clusterStatus(resp)
-		return err
-	})
-	return s, err
+	resp, err := c.cluster(idempotent).GetClusterStatus(ctx, &runnelv1.GetClusterStatusRequest{})
+	return clusterStatus(resp), err
 }
 
 // changeCluster begins a change. All may be repeated: a lost answer is no harm.
 func (c *Client) changeCluster(ctx context.Context, req *runnelv1.ChangeClusterRequest) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.cluster().ChangeCluster(ctx, req)
-		return err
-	})
+	_, err := c.cluster(mutating).ChangeCluster(ctx, req)
+	return err
 }
 
 // Drain starts moving all replicas off a node, which is identified by its ID or a unique prefix of

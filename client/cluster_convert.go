@@ -24,9 +24,7 @@ func clusterStatus(m *runnelv1.GetClusterStatusResponse) ClusterStatus {
 		Cluster: m.GetClusterId(), ToldBy: m.GetToldBy(), Leader: m.GetLeader(), Stale: m.GetStale(), Formed: m.GetFormed(),
 		Version: m.GetVersion(), Expected: int(m.GetExpectedNodes()), Todo: m.GetTodo(),
 		Replication: int(m.GetReplication()), StrictAuth: m.GetStrictAuth(), PeerTLS: m.GetPeerTls(),
-	}
-	for _, n := range m.GetNodes() {
-		s.Nodes = append(s.Nodes, nodeStatus(n))
+		Nodes: convertAll(m.GetNodes(), nodeStatus),
 	}
 	for _, g := range m.GetGroups() {
 		group := GroupStatus{

@@ -92,3 +92,11 @@ func children(ms []*runnelv1.ChildShard) []Child {
 	}
 	return out
 }
+
+// convertAll converts each item, in order. It returns nil if there are no items.
+func convertAll[T, U any](items []T, convert func(T) U) (out []U) {
+	for _, item := range items {
+		out = append(out, convert(item))
+	}
+	return out
+}

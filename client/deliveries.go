@@ -73,17 +73,15 @@ type DeliveryFailure struct {
 	Data          []byte // first 100 bytes of the record
 }
 
-func (c *Client) deliveries() runnelv1.DeliveryServiceClient {
-	return runnelv1.NewDeliveryServiceClient(c.routing.next().conn)
+func (c *Client) deliveries(kind callKind) runnelv1.DeliveryServiceClient {
+	return runnelv1.NewDeliveryServiceClient(unaryConn{c, kind})
 }
 
 // CreateDelivery creates a delivery stream that writes to a bucket. It delivers the new records of
 // the source stream or, if source is "", records sent with PutDelivery.
 func (c *Client) CreateDelivery(ctx context.Context, name, source string, to Bucket) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.deliveries().CreateDelivery(ctx, &runnelv1.CreateDeliveryRequest{Name: name, Source: source, Bucket: bucketMessage(to)})
-		return err
-	})
+	_, err := c.deliveries(mutating).CreateDelivery(ctx, &runnelv1.CreateDeliveryRequest{Name: name, Source: source, Bucket: bucketMessage(to)})
+	return err
 }
 
 // CreateDeliveryTo is like CreateDelivery, for any type of destination. destination is a JSON
@@ -91,101 +89,76 @@ func (c *Client) CreateDelivery(ctx context.Context, name, source string, to Buc
 //
 //	{"HttpEndpointDestinationConfiguration": {"EndpointConfiguration": {"Url": "https://example.com/in"}, "S3Configuration": {…}}}
 func (c *Client) CreateDeliveryTo(ctx context.Context, name, source, destination string) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.deliveries().CreateDelivery(ctx, &runnelv1.CreateDeliveryRequest{Name: name, Source: source, Destination: destination})
-		return err
-	})
+	return c.CreateDeliveryWith(ctx, name, DeliverySpec{Source: source, Destination: destination})
 }
 
 // UpdateDeliveryTo updates the destination of a delivery stream. destination is a JSON object that
 // holds one destination member of a Firehose UpdateDestination request; omitted settings keep their
 // values. version must be the current Delivery.Version.
 func (c *Client) UpdateDeliveryTo(ctx context.Context, name string, version int, destination string) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.deliveries().UpdateDelivery(ctx, &runnelv1.UpdateDeliveryRequest{Name: name, Version: count(version), Destination: destination})
-		return err
-	})
+	_, err := c.deliveries(mutating).UpdateDelivery(ctx, &runnelv1.UpdateDeliveryRequest{Name: name, Version: count(version), Destination: destination})
+	return err
 }
 
 // UpdateDelivery replaces the bucket configuration of a delivery stream. It fails with
 // stream.CodeFenced if version is not the current Delivery.Version.
 func (c *Client) UpdateDelivery(ctx context.Context, name string, version int, to Bucket) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.deliveries().UpdateDelivery(ctx, &runnelv1.UpdateDeliveryRequest{Name: name, Version: count(version), Bucket: bucketMessage(to)})
-		return err
-	})
+	_, err := c.deliveries(mutating).UpdateDelivery(ctx, &runnelv1.UpdateDeliveryRequest{Name: name, Version: count(version), Bucket: bucketMessage(to)})
+	return err
 }
 
 // Deliveries returns all delivery streams, sorted by name.
 func (c *Client) Deliveries(ctx context.Context) ([]Delivery, error) {
-	var all []Delivery
-	err := c.look(ctx, func(ctx context.Context) error {
-		resp, err := c.deliveries().ListDeliveries(ctx, &runnelv1.ListDeliveriesRequest{})
-		all = nil
-		for _, d := range resp.GetDeliveries() {
-			all = append(all, deliveryOf(d))
-		}
-		return err
-	})
-	return all, err
+	resp, err := c.deliveries(idempotent).ListDeliveries(ctx, &runnelv1.ListDeliveriesRequest{})
+	return convertAll(resp.GetDeliveries(), deliveryOf), err
 }
 
 // DescribeDelivery returns the configuration and progress of a delivery stream.
 func (c *Client) DescribeDelivery(ctx context.Context, name string) (DeliveryInfo, error) {
-	var info DeliveryInfo
-	err := c.look(ctx, func(ctx context.Context) error {
-		resp, err := c.deliveries().DescribeDelivery(ctx, &runnelv1.DescribeDeliveryRequest{Name: name})
-		info = DeliveryInfo{Delivery: deliveryOf(resp.GetDelivery())}
-		for _, s := range resp.GetShards() {
-			info.Shards = append(info.Shards, DeliveryShard{
-				ID: s.GetShard(), Node: s.GetNode(), LagRecords: s.GetLagRecords(), Lag: time.Duration(s.GetLagMs()) * time.Millisecond, Finished: s.GetFinished(),
+	resp, err := c.deliveries(idempotent).DescribeDelivery(ctx, &runnelv1.DescribeDeliveryRequest{Name: name})
+	info := DeliveryInfo{Delivery: deliveryOf(resp.GetDelivery())}
+	for _, s := range resp.GetShards() {
+		info.Shards = append(info.Shards, DeliveryShard{
+			ID: s.GetShard(), Node: s.GetNode(), LagRecords: s.GetLagRecords(), Lag: time.Duration(s.GetLagMs()) * time.Millisecond, Finished: s.GetFinished(),
+		})
+	}
+	if n := resp.GetNode(); n != nil {
+		info.Node = &DeliveryNode{
+			Records: n.GetRecords(), Bytes: n.GetBytes(), Objects: n.GetObjects(), Attempts: n.GetAttempts(),
+			LastSuccess: timeOf(n.GetLastSuccessMs()), LastFailure: timeOf(n.GetLastFailureMs()), LastError: n.GetLastError(),
+			Failed: n.GetFailed(),
+		}
+		for _, f := range n.GetFailures() {
+			info.Node.Failures = append(info.Node.Failures, DeliveryFailure{
+				At: timeOf(f.GetAtMs()), Record: f.GetRecord(), Code: f.GetCode(), Message: f.GetMessage(), Data: f.GetData(),
 			})
 		}
-		if n := resp.GetNode(); n != nil {
-			info.Node = &DeliveryNode{
-				Records: n.GetRecords(), Bytes: n.GetBytes(), Objects: n.GetObjects(), Attempts: n.GetAttempts(),
-				LastSuccess: timeOf(n.GetLastSuccessMs()), LastFailure: timeOf(n.GetLastFailureMs()), LastError: n.GetLastError(),
-				Failed: n.GetFailed(),
-			}
-			for _, f := range n.GetFailures() {
-				info.Node.Failures = append(info.Node.Failures, DeliveryFailure{
-					At: timeOf(f.GetAtMs()), Record: f.GetRecord(), Code: f.GetCode(), Message: f.GetMessage(), Data: f.GetData(),
-				})
-			}
-		}
-		return err
-	})
+	}
 	return info, err
 }
 
 // DeleteDelivery deletes a delivery stream. Directly put records that have not been delivered are
 // lost.
 func (c *Client) DeleteDelivery(ctx context.Context, name string) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.deliveries().DeleteDelivery(ctx, &runnelv1.DeleteDeliveryRequest{Name: name})
-		return err
-	})
+	_, err := c.deliveries(mutating).DeleteDelivery(ctx, &runnelv1.DeleteDeliveryRequest{Name: name})
+	return err
 }
 
 // PutDelivery sends up to 500 records to a direct-put delivery stream and returns one result per
 // record. Check each result: records can fail individually.
 func (c *Client) PutDelivery(ctx context.Context, name string, records [][]byte) ([]PutResult, error) {
+	resp, err := c.deliveries(mutating).PutDelivery(ctx, &runnelv1.PutDeliveryRequest{Name: name, Records: records})
+	if err == nil && len(resp.GetResults()) != len(records) {
+		return nil, stream.Errorf(stream.CodeInternal, "invalid server response: sent %d records, got %d results", len(records), len(resp.GetResults()))
+	}
 	var results []PutResult
-	err := c.change(ctx, func(ctx context.Context) error {
-		resp, err := c.deliveries().PutDelivery(ctx, &runnelv1.PutDeliveryRequest{Name: name, Records: records})
-		if err == nil && len(resp.GetResults()) != len(records) {
-			return stream.Errorf(stream.CodeInternal, "invalid server response: sent %d records, got %d results", len(records), len(resp.GetResults()))
+	for _, r := range resp.GetResults() {
+		one := PutResult{Sequence: sequence(r.GetSequence())}
+		if r.GetError() != nil {
+			one.Err = wire.ToError(r.GetError())
 		}
-		results = nil
-		for _, r := range resp.GetResults() {
-			one := PutResult{Sequence: sequence(r.GetSequence())}
-			if r.GetError() != nil {
-				one.Err = wire.ToError(r.GetError())
-			}
-			results = append(results, one)
-		}
-		return err
-	})
+		results = append(results, one)
+	}
 	return results, err
 }
 
@@ -219,7 +192,7 @@ func (c *Client) RetryDelivery(ctx context.Context, name string, which FailedRec
 	}
 	var out RetriedObject
 	err := c.unary(ctx, func(ctx context.Context) error {
-		resp, err := c.deliveries().RetryDelivery(ctx, req)
+		resp, err := runnelv1.NewDeliveryServiceClient(c.routing.next().conn).RetryDelivery(ctx, req)
 		out = RetriedObject{Name: resp.GetObject(), Records: int(resp.GetRecords()), Failed: int(resp.GetFailed()), Reason: resp.GetReason()}
 		return err
 	}, wire.FromStatus)

@@ -9,8 +9,6 @@ import (
 // AssignBucket makes an account, given by its 12-digit ID, the owner of a bucket. In strict mode,
 // delivery streams of other accounts that name the bucket are paused. It requires operator access.
 func (c *Client) AssignBucket(ctx context.Context, bucket, account string) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.deliveryControl().AssignBucket(ctx, &runnelv1.AssignBucketRequest{Bucket: bucket, Account: account})
-		return err
-	})
+	_, err := c.deliveryControl(mutating).AssignBucket(ctx, &runnelv1.AssignBucketRequest{Bucket: bucket, Account: account})
+	return err
 }

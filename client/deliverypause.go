@@ -6,8 +6,8 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
-func (c *Client) deliveryControl() runnelv1.DeliveryControlServiceClient {
-	return runnelv1.NewDeliveryControlServiceClient(c.routing.next().conn)
+func (c *Client) deliveryControl(kind callKind) runnelv1.DeliveryControlServiceClient {
+	return runnelv1.NewDeliveryControlServiceClient(unaryConn{c, kind})
 }
 
 // PauseDelivery stops a delivery stream from writing to its destination until ResumeDelivery is
@@ -15,28 +15,20 @@ func (c *Client) deliveryControl() runnelv1.DeliveryControlServiceClient {
 // has stopped when the call returns nil. If a node does not confirm that, the error has
 // stream.CodeUnknownOutcome: the pause is stored, and the call can be repeated.
 func (c *Client) PauseDelivery(ctx context.Context, name string) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.deliveryControl().PauseDelivery(ctx, &runnelv1.PauseDeliveryRequest{Name: name})
-		return err
-	})
+	_, err := c.deliveryControl(mutating).PauseDelivery(ctx, &runnelv1.PauseDeliveryRequest{Name: name})
+	return err
 }
 
 // ResumeDelivery resumes a delivery stream that PauseDelivery or a restore has paused. It does
 // nothing if the delivery stream is running.
 func (c *Client) ResumeDelivery(ctx context.Context, name string) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.deliveryControl().ResumeDelivery(ctx, &runnelv1.ResumeDeliveryRequest{Name: name})
-		return err
-	})
+	_, err := c.deliveryControl(mutating).ResumeDelivery(ctx, &runnelv1.ResumeDeliveryRequest{Name: name})
+	return err
 }
 
 // ResumeAllDeliveries resumes the delivery streams and channels of all accounts and regions, and
 // returns how many were paused. It requires operator access.
 func (c *Client) ResumeAllDeliveries(ctx context.Context) (resumed int, err error) {
-	err = c.change(ctx, func(ctx context.Context) error {
-		resp, err := c.deliveryControl().ResumeAllDeliveries(ctx, &runnelv1.ResumeAllDeliveriesRequest{})
-		resumed = int(resp.GetResumed())
-		return err
-	})
-	return resumed, err
+	resp, err := c.deliveryControl(mutating).ResumeAllDeliveries(ctx, &runnelv1.ResumeAllDeliveriesRequest{})
+	return int(resp.GetResumed()), err
 }

@@ -16,10 +16,8 @@ type DeliverySpec struct {
 
 // CreateDeliveryWith is CreateDeliveryTo with tags and encryption, which apply from the start.
 func (c *Client) CreateDeliveryWith(ctx context.Context, name string, spec DeliverySpec) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.deliveries().CreateDelivery(ctx, &runnelv1.CreateDeliveryRequest{
-			Name: name, Source: spec.Source, Destination: spec.Destination, Key: spec.Key, Tags: spec.Tags,
-		})
-		return err
+	_, err := c.deliveries(mutating).CreateDelivery(ctx, &runnelv1.CreateDeliveryRequest{
+		Name: name, Source: spec.Source, Destination: spec.Destination, Key: spec.Key, Tags: spec.Tags,
 	})
+	return err
 }

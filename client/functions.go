@@ -22,9 +22,7 @@ func (f functionConn) Invoke(ctx context.Context, method string, req, resp any, 
 	case *runnelv1.InvokeFunctionRequest:
 		return f.invokeOnce(ctx, method, req, resp, opts)
 	case *runnelv1.ListFunctionsRequest, *runnelv1.DescribeFunctionRequest, *runnelv1.GetFunctionLogsRequest, *runnelv1.ListTriggersRequest:
-		return f.c.look(ctx, func(ctx context.Context) error {
-			return f.c.routing.next().conn.Invoke(ctx, method, req, resp, opts...)
-		})
+		return f.c.ReadConn().Invoke(ctx, method, req, resp, opts...)
 	}
 	return f.serviceConn.Invoke(ctx, method, req, resp, opts...)
 }

@@ -106,8 +106,8 @@ type ConsumerGroupShard struct {
 	Lag          time.Duration // age of the oldest record after the checkpoint
 }
 
-func (c *Client) consumerGroups() runnelv1.GroupServiceClient {
-	return runnelv1.NewGroupServiceClient(c.routing.next().conn)
+func (c *Client) consumerGroups(kind callKind) runnelv1.GroupServiceClient {
+	return runnelv1.NewGroupServiceClient(unaryConn{c, kind})
 }
 
 // Heartbeat joins a consumer group of the named stream, renews the membership, or leaves the group.
@@ -121,11 +121,7 @@ func (c *Client) Heartbeat(ctx context.Context, name string, h Heartbeat) (Lease
 	for _, l := range h.Held {
 		req.Held = append(req.Held, &runnelv1.HeldLease{Shard: l.Shard, Epoch: l.Epoch})
 	}
-	var resp *runnelv1.HeartbeatResponse
-	err := c.look(ctx, func(ctx context.Context) (err error) {
-		resp, err = c.consumerGroups().Heartbeat(ctx, req)
-		return err
-	})
+	resp, err := c.consumerGroups(idempotent).Heartbeat(ctx, req)
 	out := Leases{
 		Next: time.Duration(resp.GetNextMs()) * time.Millisecond, Generation: resp.GetGeneration(),
 		StreamID: stream.StreamID(resp.GetStreamId()), Release: time.Duration(resp.GetReleaseMs()) * time.Millisecond,
@@ -149,19 +145,16 @@ func (c *Client) Checkpoint(ctx context.Context, name, group, member string, mar
 			Shard: m.Shard, Epoch: m.Epoch, Next: uint64(m.Next), Finished: m.Finished, Note: m.Note,
 		})
 	}
-	err = c.look(ctx, func(ctx context.Context) error {
-		resp, err := c.consumerGroups().Checkpoint(ctx, req)
-		if err == nil && len(resp.GetErrors()) != len(marks) {
-			return stream.Errorf(stream.CodeInternal, "invalid server response: sent %d checkpoints, got %d results", len(marks), len(resp.GetErrors()))
+	resp, err := c.consumerGroups(idempotent).Checkpoint(ctx, req)
+	if err == nil && len(resp.GetErrors()) != len(marks) {
+		return nil, stream.Errorf(stream.CodeInternal, "invalid server response: sent %d checkpoints, got %d results", len(marks), len(resp.GetErrors()))
+	}
+	errs = make([]error, len(resp.GetErrors()))
+	for i, e := range resp.GetErrors() {
+		if e.GetCode() != runnelv1.ErrorCode_ERROR_CODE_UNSPECIFIED {
+			errs[i] = wire.ToError(e)
 		}
-		errs = make([]error, len(resp.GetErrors()))
-		for i, e := range resp.GetErrors() {
-			if e.GetCode() != runnelv1.ErrorCode_ERROR_CODE_UNSPECIFIED {
-				errs[i] = wire.ToError(e)
-			}
-		}
-		return err
-	})
+	}
 	return errs, err
 }
 
@@ -169,47 +162,31 @@ func (c *Client) Checkpoint(ctx context.Context, name, group, member string, mar
 // in name order. A limit of 0 means 100. If more is true, call it again with the last name
 // returned.
 func (c *Client) ListGroups(ctx context.Context, name, after string, limit int) (groups []ConsumerGroup, more bool, err error) {
-	err = c.look(ctx, func(ctx context.Context) error {
-		resp, err := c.consumerGroups().ListGroups(ctx, &runnelv1.ListGroupsRequest{Stream: name, After: after, Limit: count(limit)})
-		groups, more = nil, resp.GetMore()
-		for _, g := range resp.GetGroups() {
-			groups = append(groups, consumerGroup(g))
-		}
-		return err
-	})
-	return groups, more, err
+	resp, err := c.consumerGroups(idempotent).ListGroups(ctx, &runnelv1.ListGroupsRequest{Stream: name, After: after, Limit: count(limit)})
+	return convertAll(resp.GetGroups(), consumerGroup), resp.GetMore(), err
 }
 
 // DescribeGroup returns the members of a consumer group and the owner, checkpoint and lag of each
 // shard.
 func (c *Client) DescribeGroup(ctx context.Context, name, group string) (ConsumerGroupInfo, error) {
-	var info ConsumerGroupInfo
-	err := c.look(ctx, func(ctx context.Context) error {
-		resp, err := c.consumerGroups().DescribeGroup(ctx, &runnelv1.DescribeGroupRequest{Stream: name, Group: group})
-		info = consumerGroupInfo(resp)
-		return err
-	})
-	return info, err
+	resp, err := c.consumerGroups(idempotent).DescribeGroup(ctx, &runnelv1.DescribeGroupRequest{Stream: name, Group: group})
+	return consumerGroupInfo(resp), err
 }
 
 // ResetGroup moves a consumer group's checkpoints in the given shards, or in all shards if none are
 // given. Use it to replay or skip records. Positions other than Horizon, Latest and AtTime require
 // exactly one shard.
 func (c *Client) ResetGroup(ctx context.Context, name, group string, to From, shards ...string) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.consumerGroups().ResetGroup(ctx, &runnelv1.ResetGroupRequest{Stream: name, Group: group, To: to.message(), Shards: shards})
-		return err
-	})
+	_, err := c.consumerGroups(mutating).ResetGroup(ctx, &runnelv1.ResetGroupRequest{Stream: name, Group: group, To: to.message(), Shards: shards})
+	return err
 }
 
 // DeleteGroup deletes a consumer group and its checkpoints. It fails if the group has live members,
 // unless force is set; their next heartbeats then create the group again, and until then two of
 // them may work on one shard.
 func (c *Client) DeleteGroup(ctx context.Context, name, group string, force bool) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.consumerGroups().DeleteGroup(ctx, &runnelv1.DeleteGroupRequest{Stream: name, Group: group, Force: force})
-		return err
-	})
+	_, err := c.consumerGroups(mutating).DeleteGroup(ctx, &runnelv1.DeleteGroupRequest{Stream: name, Group: group, Force: force})
+	return err
 }
 
 func consumerGroup(m *runnelv1.GroupSummary) ConsumerGroup {

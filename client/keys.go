@@ -35,64 +35,42 @@ type KeySpec struct {
 	Session      bool          // also issue a session token, as temporary credentials have
 }
 
-func (c *Client) keys() runnelv1.KeyServiceClient {
-	return runnelv1.NewKeyServiceClient(c.routing.next().conn)
+func (c *Client) keys(kind callKind) runnelv1.KeyServiceClient {
+	return runnelv1.NewKeyServiceClient(unaryConn{c, kind})
 }
 
 // CreateKey creates an access key. Like all key, node and backup management calls, it requires
 // operator access; see docs/security.md.
 func (c *Client) CreateKey(ctx context.Context, spec KeySpec) (NewKey, error) {
-	var k NewKey
-	err := c.change(ctx, func(ctx context.Context) error {
-		resp, err := c.keys().CreateKey(ctx, &runnelv1.CreateKeyRequest{
-			Account: spec.Account, User: spec.User, Policies: spec.Policies, ExpiresAfterMs: spec.ExpiresAfter.Milliseconds(), Session: spec.Session,
-		})
-		k = newKey(resp.GetKey())
-		return err
+	resp, err := c.keys(mutating).CreateKey(ctx, &runnelv1.CreateKeyRequest{
+		Account: spec.Account, User: spec.User, Policies: spec.Policies, ExpiresAfterMs: spec.ExpiresAfter.Milliseconds(), Session: spec.Session,
 	})
-	return k, err
+	return newKey(resp.GetKey()), err
 }
 
 // Keys returns all access keys, sorted by ID.
 func (c *Client) Keys(ctx context.Context) ([]AccessKey, error) {
-	var keys []AccessKey
-	err := c.look(ctx, func(ctx context.Context) error {
-		resp, err := c.keys().ListKeys(ctx, &runnelv1.ListKeysRequest{})
-		keys = nil
-		for _, k := range resp.GetKeys() {
-			keys = append(keys, accessKey(k))
-		}
-		return err
-	})
-	return keys, err
+	resp, err := c.keys(idempotent).ListKeys(ctx, &runnelv1.ListKeysRequest{})
+	return convertAll(resp.GetKeys(), accessKey), err
 }
 
 // SetKeyDisabled disables or re-enables an access key. The change reaches every node within a
 // second.
 func (c *Client) SetKeyDisabled(ctx context.Context, id string, disabled bool) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.keys().SetKeyDisabled(ctx, &runnelv1.SetKeyDisabledRequest{Id: id, Disabled: disabled})
-		return err
-	})
+	_, err := c.keys(mutating).SetKeyDisabled(ctx, &runnelv1.SetKeyDisabledRequest{Id: id, Disabled: disabled})
+	return err
 }
 
 // RotateKey creates a new key with the same user and policies. The old key expires after overlap.
 func (c *Client) RotateKey(ctx context.Context, id string, overlap time.Duration) (NewKey, error) {
-	var k NewKey
-	err := c.change(ctx, func(ctx context.Context) error {
-		resp, err := c.keys().RotateKey(ctx, &runnelv1.RotateKeyRequest{Id: id, OverlapMs: overlap.Milliseconds()})
-		k = newKey(resp.GetKey())
-		return err
-	})
-	return k, err
+	resp, err := c.keys(mutating).RotateKey(ctx, &runnelv1.RotateKeyRequest{Id: id, OverlapMs: overlap.Milliseconds()})
+	return newKey(resp.GetKey()), err
 }
 
 // DeleteKey permanently deletes an access key.
 func (c *Client) DeleteKey(ctx context.Context, id string) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.keys().DeleteKey(ctx, &runnelv1.DeleteKeyRequest{Id: id})
-		return err
-	})
+	_, err := c.keys(mutating).DeleteKey(ctx, &runnelv1.DeleteKeyRequest{Id: id})
+	return err
 }
 
 func newKey(k *runnelv1.NewKey) NewKey {
@@ -100,12 +78,8 @@ func newKey(k *runnelv1.NewKey) NewKey {
 }
 
 func accessKey(k *runnelv1.AccessKey) AccessKey {
-	a := AccessKey{
+	return AccessKey{
 		ID: k.GetId(), Account: k.GetAccount(), User: k.GetUser(), Disabled: k.GetDisabled(), Policies: k.GetPolicies(),
-		Created: time.UnixMilli(k.GetCreatedMs()), Session: k.GetSession(),
+		Created: time.UnixMilli(k.GetCreatedMs()), Expires: timeOf(k.GetExpiresMs()), Session: k.GetSession(),
 	}
-	if ms := k.GetExpiresMs(); ms != 0 {
-		a.Expires = time.UnixMilli(ms)
-	}
-	return a
 }

@@ -13,16 +13,33 @@ import (
 // credentials and retry policy. They may be repeated, so they must be unary and change nothing.
 //
 // It is a low-level API: applications reach tables and buckets through an AWS SDK.
-func (c *Client) ReadConn() grpc.ClientConnInterface { return readConn{c} }
+func (c *Client) ReadConn() grpc.ClientConnInterface { return unaryConn{c, idempotent} }
 
-type readConn struct{ c *Client }
+// callKind says what a lost response means for a call.
+type callKind uint8
 
-func (r readConn) Invoke(ctx context.Context, method string, req, resp any, opts ...grpc.CallOption) error {
-	return r.c.look(ctx, func(ctx context.Context) error {
-		return r.c.routing.next().conn.Invoke(ctx, method, req, resp, opts...)
+const (
+	idempotent callKind = iota // it is repeated; see Client.look
+	mutating                   // its outcome is unknown; see Client.change
+)
+
+// unaryConn lets a generated client send each attempt of a call to the current node, with the client's
+// retry policy and errors.
+type unaryConn struct {
+	c    *Client
+	kind callKind
+}
+
+func (u unaryConn) Invoke(ctx context.Context, method string, req, resp any, opts ...grpc.CallOption) error {
+	run := u.c.look
+	if u.kind == mutating {
+		run = u.c.change
+	}
+	return run(ctx, func(ctx context.Context) error {
+		return u.c.routing.next().conn.Invoke(ctx, method, req, resp, opts...)
 	})
 }
 
-func (readConn) NewStream(_ context.Context, _ *grpc.StreamDesc, method string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
+func (unaryConn) NewStream(_ context.Context, _ *grpc.StreamDesc, method string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
 	return nil, stream.Errorf(stream.CodeInvalidArgument, "Client.ReadConn does not support the streaming method %s", method)
 }

@@ -21,12 +21,8 @@ type Regions struct {
 // Regions returns the cluster's own account and region. If name is not empty, it also finds the
 // streams, or delivery streams, with that plain name that the caller may list or describe.
 func (c *Client) Regions(ctx context.Context, name string, delivery bool) (r Regions, err error) {
-	err = c.look(ctx, func(ctx context.Context) error {
-		resp, err := runnelv1.NewRegionServiceClient(c.routing.next().conn).GetRegions(ctx, &runnelv1.GetRegionsRequest{Name: name, Delivery: delivery})
-		r = Regions{stream.Realm{Account: resp.GetHomeAccount(), Region: resp.GetHomeRegion()}, resp.GetCallerAccount(), resp.GetMatches()}
-		return err
-	})
-	return r, err
+	resp, err := runnelv1.NewRegionServiceClient(c.ReadConn()).GetRegions(ctx, &runnelv1.GetRegionsRequest{Name: name, Delivery: delivery})
+	return Regions{stream.Realm{Account: resp.GetHomeAccount(), Region: resp.GetHomeRegion()}, resp.GetCallerAccount(), resp.GetMatches()}, err
 }
 
 // ListingRegion returns a context with which ListStreams, Deliveries and Schemas list one region

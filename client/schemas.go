@@ -20,77 +20,47 @@ type Schema struct {
 	Updated         time.Time
 }
 
-func (c *Client) schemas() runnelv1.SchemaServiceClient {
-	return runnelv1.NewSchemaServiceClient(c.routing.next().conn)
+func (c *Client) schemas(kind callKind) runnelv1.SchemaServiceClient {
+	return runnelv1.NewSchemaServiceClient(unaryConn{c, kind})
 }
 
 // PutSchema creates or updates a table, creating its database if necessary, and returns the
 // resulting schema. It always replaces the columns. It replaces the partition keys and location
 // only if they are set.
 func (c *Client) PutSchema(ctx context.Context, s Schema) (Schema, error) {
-	var now Schema
-	err := c.change(ctx, func(ctx context.Context) error {
-		resp, err := c.schemas().PutSchema(ctx, &runnelv1.PutSchemaRequest{
-			Database: s.Database, Table: s.Table, Columns: columnMessages(s.Columns), PartitionKeys: columnMessages(s.PartitionKeys), Location: s.Location,
-		})
-		now = schemaOf(resp.GetSchema())
-		return err
+	resp, err := c.schemas(mutating).PutSchema(ctx, &runnelv1.PutSchemaRequest{
+		Database: s.Database, Table: s.Table, Columns: convertAll(s.Columns, columnMessage), PartitionKeys: convertAll(s.PartitionKeys, columnMessage), Location: s.Location,
 	})
-	return now, err
+	return schemaOf(resp.GetSchema()), err
 }
 
 // Schema returns a version of a table's schema. An empty version means the latest.
 func (c *Client) Schema(ctx context.Context, database, table, version string) (Schema, error) {
-	var s Schema
-	err := c.look(ctx, func(ctx context.Context) error {
-		resp, err := c.schemas().GetSchema(ctx, &runnelv1.GetSchemaRequest{Database: database, Table: table, Version: version})
-		s = schemaOf(resp.GetSchema())
-		return err
-	})
-	return s, err
+	resp, err := c.schemas(idempotent).GetSchema(ctx, &runnelv1.GetSchemaRequest{Database: database, Table: table, Version: version})
+	return schemaOf(resp.GetSchema()), err
 }
 
 // Schemas returns the tables of a database, or of all databases if database is "", sorted by name.
 func (c *Client) Schemas(ctx context.Context, database string) ([]Schema, error) {
-	var all []Schema
-	err := c.look(ctx, func(ctx context.Context) error {
-		resp, err := c.schemas().ListSchemas(ctx, &runnelv1.ListSchemasRequest{Database: database})
-		all = nil
-		for _, m := range resp.GetSchemas() {
-			all = append(all, schemaOf(m))
-		}
-		return err
-	})
-	return all, err
+	resp, err := c.schemas(idempotent).ListSchemas(ctx, &runnelv1.ListSchemasRequest{Database: database})
+	return convertAll(resp.GetSchemas(), schemaOf), err
 }
 
 // DeleteSchema deletes a table definition. It does not delete the table's files.
 func (c *Client) DeleteSchema(ctx context.Context, database, table string) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.schemas().DeleteSchema(ctx, &runnelv1.DeleteSchemaRequest{Database: database, Table: table})
-		return err
-	})
+	_, err := c.schemas(mutating).DeleteSchema(ctx, &runnelv1.DeleteSchemaRequest{Database: database, Table: table})
+	return err
 }
 
 func schemaOf(m *runnelv1.Schema) Schema {
 	return Schema{
-		Database: m.GetDatabase(), Table: m.GetTable(), Columns: columnsOf(m.GetColumns()), PartitionKeys: columnsOf(m.GetPartitionKeys()),
+		Database: m.GetDatabase(), Table: m.GetTable(), Columns: convertAll(m.GetColumns(), columnOf), PartitionKeys: convertAll(m.GetPartitionKeys(), columnOf),
 		Location: m.GetLocation(), Version: m.GetVersion(), Updated: timeOf(m.GetUpdatedMs()),
 	}
 }
 
-func columnsOf(messages []*runnelv1.Column) []Column {
-	var columns []Column
-	for _, m := range messages {
-		columns = append(columns, Column{m.GetName(), m.GetType(), m.GetComment()})
-	}
-	return columns
-}
+func columnOf(m *runnelv1.Column) Column { return Column{m.GetName(), m.GetType(), m.GetComment()} }
 
-func columnMessages(columns []Column) []*runnelv1.Column {
-	var messages []*runnelv1.Column
-	for _, c := range columns {
-		messages = append(messages, &runnelv1.Column{Name: c.Name, Type: c.Type, Comment: c.Comment})
-	}
-	return messages
+func columnMessage(c Column) *runnelv1.Column {
+	return &runnelv1.Column{Name: c.Name, Type: c.Type, Comment: c.Comment}
 }

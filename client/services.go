@@ -46,6 +46,9 @@ func (s serviceConn) Invoke(ctx context.Context, method string, req, resp any, o
 		*runnelv1.DescribeQueueRequest, *runnelv1.ListQueuesRequest, *runnelv1.GetQueueStatsRequest,
 		*runnelv1.GetStreamSizeRequest, *runnelv1.ListStreamSizesRequest, *runnelv1.ListCapsRequest:
 		run = s.c.look
+	case *runnelv1.FreezeStreamsRequest, *runnelv1.PinGroupRequest, *runnelv1.ListSegmentsRequest,
+		*runnelv1.ReadRowsRequest, *runnelv1.ReleaseGroupRequest:
+		run = s.c.look // but not ThawStreams, which can succeed only once
 	case *runnelv1.SetCapRequest:
 		run = s.c.repeatable(0)
 	case *runnelv1.SettleQueueRecordsRequest:

@@ -32,13 +32,11 @@ func (c *Client) CreateStream(ctx context.Context, name string, spec StreamSpec)
 	if spec.Shards == 0 && spec.Mode != OnDemand {
 		spec.Shards = 1
 	}
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.streams().CreateStream(ctx, &runnelv1.CreateStreamRequest{
-			Name: name, Shards: count(spec.Shards), RetentionHours: count(spec.RetentionHours), Mode: modeMessage(spec.Mode),
-			MaxRecordKib: count(spec.MaxRecordKiB), WarmMibps: count(spec.WarmMiBps), Distribution: distribution(spec.AutoKeys),
-		})
-		return err
+	_, err := c.streams(mutating).CreateStream(ctx, &runnelv1.CreateStreamRequest{
+		Name: name, Shards: count(spec.Shards), RetentionHours: count(spec.RetentionHours), Mode: modeMessage(spec.Mode),
+		MaxRecordKib: count(spec.MaxRecordKiB), WarmMibps: count(spec.WarmMiBps), Distribution: distribution(spec.AutoKeys),
 	})
+	return err
 }
 
 // SetMode switches a stream between provisioned and on-demand capacity mode, keeping its current
@@ -66,8 +64,6 @@ func (c *Client) SetAutoKeys(ctx context.Context, name string, auto bool) error 
 }
 
 func (c *Client) update(ctx context.Context, req *runnelv1.UpdateStreamRequest) error {
-	return c.change(ctx, func(ctx context.Context) error {
-		_, err := c.streams().UpdateStream(ctx, req)
-		return err
-	})
+	_, err := c.streams(mutating).UpdateStream(ctx, req)
+	return err
 }
