@@ -41,7 +41,7 @@ var (
 		metric.Gauge("runnel_delivery_oldest_seconds", "Age in seconds of the oldest record that has been read but not delivered.", deliveryLabels, secondsWaiting),
 		metric.Counter("runnel_delivery_gaps_total", "Number of times records expired before they were delivered.", deliveryLabels, func(s *delivery.Status) float64 { return float64(s.Gaps) }),
 		metric.Gauge("runnel_delivery_shards", "Shards that this node delivers.", deliveryLabels, func(s *delivery.Status) float64 { return float64(s.Shards) }),
-		metric.Gauge("runnel_delivery_paused", "1 if delivery is paused on this node, otherwise 0.", deliveryLabels, isPaused),
+		metric.Gauge("runnel_delivery_paused", "1 if delivery is paused on this node, otherwise 0.", deliveryLabels, func(s *delivery.Status) float64 { return metric.Bool(s.Paused != "") }),
 	}
 	lastSuccess   = prometheus.NewDesc("runnel_delivery_last_success_timestamp_seconds", "Time at which this node last delivered a batch, in Unix seconds.", deliveryLabels, nil)
 	failedRecords = prometheus.NewDesc("runnel_delivery_failed_records_total", "Records dead-lettered to the error output, by error code.", []string{"delivery_stream_name", "error_code"}, nil)
@@ -95,13 +95,6 @@ func deliveredTo(kind string) []metric.Scraped[*delivery.Status] {
 		}),
 		metric.Gauge(kind+"data_freshness", "Age in seconds of the oldest record that has been read but not delivered.", labels, secondsWaiting),
 	}
-}
-
-func isPaused(s *delivery.Status) float64 {
-	if s.Paused != "" {
-		return 1
-	}
-	return 0
 }
 
 func secondsWaiting(s *delivery.Status) float64 {

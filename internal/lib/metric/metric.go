@@ -42,3 +42,25 @@ func (c *Collector[T]) Collect(to chan<- prometheus.Metric) {
 		}
 	})
 }
+
+// Of returns a collector of metrics without labels. Each scrape calls read once.
+func Of[T any](read func() T, metrics ...Scraped[T]) *Collector[T] {
+	return &Collector[T]{metrics, func(yield func(T, ...string)) { yield(read()) }}
+}
+
+// OfEach returns a collector of the items that list returns. labels gives the values of an item's labels.
+func OfEach[T any](list func() []T, labels func(T) []string, metrics ...Scraped[T]) *Collector[T] {
+	return &Collector[T]{metrics, func(yield func(T, ...string)) {
+		for _, item := range list() {
+			yield(item, labels(item)...)
+		}
+	}}
+}
+
+// Bool returns 1 for true and 0 for false.
+func Bool(b bool) float64 {
+	if b {
+		return 1
+	}
+	return 0
+}
