@@ -17,22 +17,6 @@ const (
 	maxIterator    = 512
 )
 
-func firstOf(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func orElse(n, otherwise uint32) uint32 {
-	if n == 0 {
-		return otherwise
-	}
-	return n
-}
-
 func clamp(n int) uint32 { return uint32(min(max(n, 0), math.MaxUint32)) }
 
 func checkRange(what string, n, least, most uint32) error {

@@ -2,6 +2,7 @@ package grpcapi
 
 import (
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -123,16 +124,10 @@ func shardName(index int64) *string {
 	return &name
 }
 
-func childMessages(children []broker.ChildShard) []*runnelv1.ChildShard {
-	out := make([]*runnelv1.ChildShard, 0, len(children))
-	for _, c := range children {
-		m := &runnelv1.ChildShard{Id: c.ID.Name(), StartHash: hashMessage(c.Range.Start), EndHash: hashMessage(c.Range.End)}
-		for _, p := range c.Parents {
-			m.Parents = append(m.Parents, stream.ShardName(p))
-		}
-		out = append(out, m)
+func childMessage(c broker.ChildShard) *runnelv1.ChildShard {
+	return &runnelv1.ChildShard{
+		Id: c.ID.Name(), StartHash: hashMessage(c.Range.Start), EndHash: hashMessage(c.Range.End), Parents: lists.Map(c.Parents, stream.ShardName),
 	}
-	return out
 }
 
 func blockMessages(blocks []broker.ReadBlock) []*runnelv1.Block {

@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/pack"
 	"github.com/runnel-io/runnel/delivery/setaside"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -107,10 +108,10 @@ func (s *deliveryService) message(d *broker.Delivery) (*runnelv1.Delivery, error
 // encode checks a definition and writes it down.
 func (s *deliveryService) encode(ctx context.Context, name string, d *definition.Definition) ([]byte, error) {
 	_, plain := s.cfg.Home.Split(name)
-	if err := firstOf(stream.CheckFullName(name), d.Check(plain)); err != nil {
+	if err := cmp.Or(stream.CheckFullName(name), d.Check(plain)); err != nil {
 		return nil, err
 	}
-	if err := firstOf(s.mayWrite(ctx, name, d), s.caller(ctx).UseFunctions(s.cfg.MayUse, name, d)); err != nil {
+	if err := cmp.Or(s.mayWrite(ctx, name, d), s.caller(ctx).UseFunctions(s.cfg.MayUse, name, d)); err != nil {
 		return nil, err
 	}
 	if err := s.cfg.Fits(name, d); err != nil { // last, because it claims the buckets
@@ -275,7 +276,7 @@ func (s *deliveryService) PutDelivery(ctx context.Context, req *runnelv1.PutDeli
 	if s.cfg.Observe != nil && stream.CodeOf(err) != stream.CodeNotFound {
 		s.cfg.Observe(req.GetName(), records, results)
 	}
-	return &runnelv1.PutDeliveryResponse{Results: resultMessages(results)}, wire.Status(err)
+	return &runnelv1.PutDeliveryResponse{Results: lists.Map(results, resultMessage)}, wire.Status(err)
 }
 
 func (s *deliveryService) RetryDelivery(ctx context.Context, req *runnelv1.RetryDeliveryRequest) (*runnelv1.RetryDeliveryResponse, error) {
@@ -285,7 +286,7 @@ func (s *deliveryService) RetryDelivery(ctx context.Context, req *runnelv1.Retry
 	}
 	def, err := definition.Decode(d.Definition)
 	if err == nil {
-		err = firstOf(s.caller(ctx).ReadSource(&d), s.mayWrite(ctx, d.Name, def))
+		err = cmp.Or(s.caller(ctx).ReadSource(&d), s.mayWrite(ctx, d.Name, def))
 	}
 	if err != nil {
 		return nil, wire.Status(err)

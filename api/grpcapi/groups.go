@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -45,7 +47,7 @@ const (
 )
 
 func checkGroup(name, group string) error {
-	err := firstOf(stream.CheckFullName(name), checkText("group", group, maxGroupName))
+	err := cmp.Or(stream.CheckFullName(name), checkText("group", group, maxGroupName))
 	if err == nil && strings.Trim(group, groupNameLetters) != "" {
 		err = stream.Errorf(stream.CodeValidation, "invalid consumer group name %q: use only letters, digits, '_', '-' and '.'", group)
 	}
@@ -63,14 +65,14 @@ func checkMember(id, label string) error {
 func (s *groupService) Heartbeat(ctx context.Context, req *runnelv1.HeartbeatRequest) (*runnelv1.HeartbeatResponse, error) {
 	beat := broker.Heartbeat{
 		Member: req.GetMember(), Label: req.GetLabel(), Leave: req.GetLeave(), Start: broker.From{Kind: broker.TrimHorizon},
-		Session:  time.Duration(orElse(req.GetSessionMs(), uint32(broker.DefaultGroupSession.Milliseconds()))) * time.Millisecond,
+		Session:  time.Duration(cmp.Or(req.GetSessionMs(), uint32(broker.DefaultGroupSession.Milliseconds()))) * time.Millisecond,
 		StreamID: stream.StreamID(req.GetStreamId()), Sequence: req.GetSequence(), Release: time.Duration(req.GetReleaseMs()) * time.Millisecond,
 	}
 	var startErr error
 	if req.GetStart() != nil {
 		beat.Start, startErr = everywhere(req.GetStart())
 	}
-	err := firstOf(
+	err := cmp.Or(
 		checkGroup(req.GetStream(), req.GetGroup()), checkMember(beat.Member, beat.Label), startErr,
 		checkRange("session timeout in ms", uint32(beat.Session.Milliseconds()), uint32(broker.MinGroupSession.Milliseconds()), uint32(broker.MaxGroupSession.Milliseconds())),
 	)
@@ -86,14 +88,11 @@ func (s *groupService) Heartbeat(ctx context.Context, req *runnelv1.HeartbeatReq
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	resp := &runnelv1.HeartbeatResponse{
+	return &runnelv1.HeartbeatResponse{
 		NextMs: clamp(int(leases.Next.Milliseconds())), Generation: leases.Generation,
 		StreamId: uint64(leases.StreamID), ReleaseMs: uint32(leases.Release.Milliseconds()),
-	}
-	for _, l := range leases.Leases {
-		resp.Leases = append(resp.Leases, leaseMessage(l))
-	}
-	return resp, nil
+		Leases: lists.Map(leases.Leases, leaseMessage),
+	}, nil
 }
 
 // everywhere is a place that every shard has.
@@ -114,7 +113,7 @@ func leaseMessage(l broker.GroupLease) *runnelv1.Lease {
 }
 
 func (s *groupService) Checkpoint(ctx context.Context, req *runnelv1.CheckpointRequest) (*runnelv1.CheckpointResponse, error) {
-	err := firstOf(
+	err := cmp.Or(
 		checkGroup(req.GetStream(), req.GetGroup()), checkMember(req.GetMember(), ""),
 		checkRange("number of checkpoints", clamp(len(req.GetCheckpoints())), 1, maxCheckpoints),
 	)
@@ -124,7 +123,7 @@ func (s *groupService) Checkpoint(ctx context.Context, req *runnelv1.CheckpointR
 			HeldLease: broker.HeldLease{Shard: c.GetShard(), Epoch: c.GetEpoch()},
 			Next:      stream.Position(c.GetNext()), Finished: c.GetFinished(), Note: c.GetNote(),
 		}
-		err = firstOf(err, checkShard(c.GetShard()))
+		err = cmp.Or(err, checkShard(c.GetShard()))
 		if err == nil && len(c.GetNote()) > broker.MaxCheckpointNote {
 			err = stream.Errorf(stream.CodeInvalidArgument, "note has %d bytes; the limit is %d", len(c.GetNote()), broker.MaxCheckpointNote)
 		}
@@ -147,8 +146,8 @@ func (s *groupService) Checkpoint(ctx context.Context, req *runnelv1.CheckpointR
 }
 
 func (s *groupService) ListGroups(ctx context.Context, req *runnelv1.ListGroupsRequest) (*runnelv1.ListGroupsResponse, error) {
-	limit := orElse(req.GetLimit(), groupPage)
-	err := firstOf(stream.CheckFullName(req.GetStream()), checkRange("limit", limit, 1, maxGroupPage))
+	limit := cmp.Or(req.GetLimit(), groupPage)
+	err := cmp.Or(stream.CheckFullName(req.GetStream()), checkRange("limit", limit, 1, maxGroupPage))
 	if err == nil && req.GetAfter() != "" {
 		err = checkGroup(req.GetStream(), req.GetAfter())
 	}
@@ -159,11 +158,7 @@ func (s *groupService) ListGroups(ctx context.Context, req *runnelv1.ListGroupsR
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	resp := &runnelv1.ListGroupsResponse{More: more}
-	for _, g := range groups {
-		resp.Groups = append(resp.Groups, groupMessage(g))
-	}
-	return resp, nil
+	return &runnelv1.ListGroupsResponse{Groups: lists.Map(groups, groupMessage), More: more}, nil
 }
 
 func groupMessage(g broker.ConsumerGroupInfo) *runnelv1.GroupSummary {
@@ -200,9 +195,9 @@ func (s *groupService) ResetGroup(ctx context.Context, req *runnelv1.ResetGroupR
 		place = from
 	}
 	to, err := place(req.GetTo())
-	err = firstOf(checkGroup(req.GetStream(), req.GetGroup()), err, checkRange("number of shards", clamp(len(req.GetShards())), 0, maxPage))
+	err = cmp.Or(checkGroup(req.GetStream(), req.GetGroup()), err, checkRange("number of shards", clamp(len(req.GetShards())), 0, maxPage))
 	for _, shard := range req.GetShards() {
-		err = firstOf(err, checkShard(shard))
+		err = cmp.Or(err, checkShard(shard))
 	}
 	if err == nil {
 		err = s.groups.ResetConsumerGroup(ctx, req.GetStream(), req.GetGroup(), to, req.GetShards())

@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"cmp"
 	"context"
 
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -29,7 +30,7 @@ func (g *gate) reachAll(req any) error {
 		return g.reach(r.GetStream())
 	}
 	if r, ok := req.(*runnelv1.CreateDeliveryRequest); ok {
-		return firstOf(g.reach(r.GetName()), g.reach(r.GetSource()))
+		return cmp.Or(g.reach(r.GetName()), g.reach(r.GetSource()))
 	}
 	if r, ok := req.(interface{ GetName() string }); ok {
 		return g.reach(r.GetName())

@@ -210,7 +210,7 @@ func (b *putBatch) release() {
 func (b *putBatch) put(ctx context.Context, to Putter) *wire.PutAnswer {
 	b.answer = wire.PutAnswer{ID: b.wire.ID, Results: b.answer.Results[:0]}
 	b.unsure = false
-	if err := firstOf(b.check(), allow(ctx, broker.Resource{Stream: b.wire.Stream})); err != nil {
+	if err := cmp.Or(b.check(), allow(ctx, broker.Resource{Stream: b.wire.Stream})); err != nil {
 		b.answer.Err = asError(err)
 		return &b.answer
 	}

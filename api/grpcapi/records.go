@@ -1,10 +1,12 @@
 package grpcapi
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -40,20 +42,14 @@ func (s *recordService[S]) PutRecords(ctx context.Context, req *runnelv1.PutReco
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	return &runnelv1.PutRecordsResponse{Results: resultMessages(results)}, nil
+	return &runnelv1.PutRecordsResponse{Results: lists.Map(results, resultMessage)}, nil
 }
 
-func resultMessages(results []broker.PutResult) []*runnelv1.PutResult {
-	messages := make([]*runnelv1.PutResult, len(results))
-	for i, r := range results {
-		messages[i] = &runnelv1.PutResult{}
-		if r.Err != nil {
-			messages[i].Error = wire.FromError(r.Err)
-		} else {
-			messages[i].Sequence = sequenceMessage(r.Sequence)
-		}
+func resultMessage(r broker.PutResult) *runnelv1.PutResult {
+	if r.Err != nil {
+		return &runnelv1.PutResult{Error: wire.FromError(r.Err)}
 	}
-	return messages
+	return &runnelv1.PutResult{Sequence: sequenceMessage(r.Sequence)}
 }
 
 func (s *recordService[S]) putAll(ctx context.Context, name string, once *runnelv1.Once, entries []*runnelv1.PutEntry) ([]broker.PutResult, error) {
@@ -90,7 +86,7 @@ func (s *recordService[S]) putAll(ctx context.Context, name string, once *runnel
 
 func (s *recordService[S]) GetIterator(ctx context.Context, req *runnelv1.GetIteratorRequest) (*runnelv1.GetIteratorResponse, error) {
 	place, placeErr := from(req.GetFrom())
-	if err := firstOf(stream.CheckFullName(req.GetStream()), checkShard(req.GetShard()), placeErr); err != nil {
+	if err := cmp.Or(stream.CheckFullName(req.GetStream()), checkShard(req.GetShard()), placeErr); err != nil {
 		return nil, wire.Status(err)
 	}
 	token, err := s.broker.Iterator(ctx, req.GetStream(), req.GetShard(), place)
@@ -101,8 +97,8 @@ func (s *recordService[S]) GetIterator(ctx context.Context, req *runnelv1.GetIte
 }
 
 func (s *recordService[S]) ReadRecords(ctx context.Context, req *runnelv1.ReadRecordsRequest) (*runnelv1.ReadRecordsResponse, error) {
-	limit := orElse(req.GetLimit(), stream.MaxReadRecords)
-	err := firstOf(checkText("iterator", req.GetIterator(), maxIterator), checkRange("limit", limit, 1, stream.MaxReadRecords))
+	limit := cmp.Or(req.GetLimit(), stream.MaxReadRecords)
+	err := cmp.Or(checkText("iterator", req.GetIterator(), maxIterator), checkRange("limit", limit, 1, stream.MaxReadRecords))
 	if err != nil {
 		return nil, wire.Status(err)
 	}
@@ -119,7 +115,7 @@ func (s *recordService[S]) ReadRecords(ctx context.Context, req *runnelv1.ReadRe
 	bytes, _ := sizes(res.Blocks)
 	l.shrink(bytes)
 	resp := &runnelv1.ReadRecordsResponse{
-		Stale: res.Stale, Forwarded: res.Forwarded, NextIterator: res.NextToken, MillisBehind: res.MillisBehind, Children: childMessages(res.Children),
+		Stale: res.Stale, Forwarded: res.Forwarded, NextIterator: res.NextToken, MillisBehind: res.MillisBehind, Children: lists.Map(res.Children, childMessage),
 		CreatedSec: res.Shard.Start.CreatedSec, Shard: res.Shard.ID.Index,
 		Blocks: blockMessages(res.Blocks),
 	}

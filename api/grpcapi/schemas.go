@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -72,28 +73,20 @@ func checkDatabase(full string) error {
 const maxCatalogName = 255
 
 func checkTable(database, table string) error {
-	return firstOf(checkDatabase(database), checkText("database name", database, 2*maxCatalogName), checkText("table name", table, maxCatalogName))
+	return cmp.Or(checkDatabase(database), checkText("database name", database, 2*maxCatalogName), checkText("table name", table, maxCatalogName))
 }
 
-func columnsOf(messages []*runnelv1.Column) []catalog.Column {
-	var columns []catalog.Column
-	for _, m := range messages {
-		columns = append(columns, catalog.Column{Name: m.GetName(), Type: m.GetType(), Comment: m.GetComment()})
-	}
-	return columns
+func columnOf(m *runnelv1.Column) catalog.Column {
+	return catalog.Column{Name: m.GetName(), Type: m.GetType(), Comment: m.GetComment()}
 }
 
-func columnMessages(columns []catalog.Column) []*runnelv1.Column {
-	var messages []*runnelv1.Column
-	for _, c := range columns {
-		messages = append(messages, &runnelv1.Column{Name: c.Name, Type: c.Type, Comment: c.Comment})
-	}
-	return messages
+func columnMessage(c catalog.Column) *runnelv1.Column {
+	return &runnelv1.Column{Name: c.Name, Type: c.Type, Comment: c.Comment}
 }
 
 func (s *schemaService) message(of stream.Realm, t *catalog.Table) *runnelv1.Schema {
 	m := &runnelv1.Schema{
-		Database: s.home.Full(of, t.DatabaseName), Table: t.Name, Columns: columnMessages(t.Columns()), PartitionKeys: columnMessages(t.PartitionKeys),
+		Database: s.home.Full(of, t.DatabaseName), Table: t.Name, Columns: lists.Map(t.Columns(), columnMessage), PartitionKeys: lists.Map(t.PartitionKeys, columnMessage),
 		Version: t.VersionId, UpdatedMs: t.UpdateTime,
 	}
 	if t.StorageDescriptor != nil {
@@ -104,7 +97,7 @@ func (s *schemaService) message(of stream.Realm, t *catalog.Table) *runnelv1.Sch
 
 // PutSchema keeps what this API has no words for.
 func (s *schemaService) PutSchema(ctx context.Context, req *runnelv1.PutSchemaRequest) (*runnelv1.PutSchemaResponse, error) {
-	if err := firstOf(checkTable(req.GetDatabase(), req.GetTable()), checkGiven("a column", len(req.GetColumns()) > 0)); err != nil {
+	if err := cmp.Or(checkTable(req.GetDatabase(), req.GetTable()), checkGiven("a column", len(req.GetColumns()) > 0)); err != nil {
 		return nil, wire.Status(err)
 	}
 	of, database := s.home.Split(req.GetDatabase())
@@ -134,9 +127,9 @@ func apply(t catalog.TableInput, req *runnelv1.PutSchemaRequest) catalog.TableIn
 	if t.StorageDescriptor != nil {
 		d = *t.StorageDescriptor
 	}
-	d.Columns, d.Location = columnsOf(req.GetColumns()), cmp.Or(req.GetLocation(), d.Location)
+	d.Columns, d.Location = lists.Map(req.GetColumns(), columnOf), cmp.Or(req.GetLocation(), d.Location)
 	t.StorageDescriptor = &d
-	if keys := columnsOf(req.GetPartitionKeys()); keys != nil {
+	if keys := lists.Map(req.GetPartitionKeys(), columnOf); keys != nil {
 		t.PartitionKeys = keys
 	}
 	return t
@@ -169,9 +162,7 @@ func (s *schemaService) ListSchemas(ctx context.Context, req *runnelv1.ListSchem
 		if err != nil {
 			return nil, wire.Status(err)
 		}
-		for _, d := range all {
-			names = append(names, d.Name)
-		}
+		names = lists.Map(all, func(d catalog.Database) string { return d.Name })
 	}
 	resp := &runnelv1.ListSchemasResponse{}
 	for _, name := range names {

@@ -3,7 +3,6 @@ package grpcapi
 import (
 	"context"
 	"sync"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
@@ -42,7 +41,7 @@ func (g *gate) checked(srv any, ss grpc.ServerStream, method string, r *Rule, ha
 	s.ctx, s.end = context.WithCancelCause(context.WithValue(ss.Context(), callKey{}, &s.call))
 	defer s.end(nil)
 	if s.call.decided {
-		go s.watch()
+		go watch(s.ctx, s.review, s.end)
 	}
 	err := handle(srv, s)
 	if denied := s.denied(); denied != nil {
@@ -134,23 +133,7 @@ func (s *checkedStream) authorize(arn string) error {
 	return nil
 }
 
-// watch ends the call when the caller's key is no longer valid or a policy has withdrawn a right.
-func (s *checkedStream) watch() {
-	tick := time.NewTicker(watchEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-s.ctx.Done():
-			return
-		}
-		if err := s.review(); err != nil {
-			s.end(err)
-			return
-		}
-	}
-}
-
+// review returns an error if the caller's key is no longer valid or a policy has withdrawn a right.
 func (s *checkedStream) review() error {
 	if err := s.gate.cfg.Guard.Good(&s.call.caller); err != nil {
 		return refusal(err)

@@ -65,7 +65,7 @@ func (g *gate) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo
 	}
 	ctx, end := context.WithCancelCause(context.WithValue(ctx, sessionKey{}, s))
 	defer end(nil)
-	go s.watch(ctx, end)
+	go watch(ctx, s.review, end)
 	return handle(srv, &guardedStream{ss, ctx})
 }
 
@@ -105,8 +105,8 @@ func (s *session) ask(r broker.Resource) error {
 	return refusal(s.gate.cfg.Guard.Authorize(&s.caller, s.action, arn))
 }
 
-// watch ends a session whose key is not good any more.
-func (s *session) watch(ctx context.Context, end context.CancelCauseFunc) {
+// watch reviews the rights of a streaming call until ctx ends, and ends the call with the first error.
+func watch(ctx context.Context, review func() error, end context.CancelCauseFunc) {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	for {
@@ -115,7 +115,7 @@ func (s *session) watch(ctx context.Context, end context.CancelCauseFunc) {
 		case <-ctx.Done():
 			return
 		}
-		if err := s.review(); err != nil {
+		if err := review(); err != nil {
 			end(err)
 			return
 		}

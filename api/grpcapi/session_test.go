@@ -36,7 +36,7 @@ func TestSessionsEndWithTheirKeys(t *testing.T) {
 			s := &session{gate: g, allowed: map[broker.Resource]bool{}}
 			ctx, end := context.WithCancelCause(t.Context())
 			defer end(nil)
-			go s.watch(ctx, end)
+			go watch(ctx, s.review, end)
 			time.Sleep(after)
 			synctest.Wait()
 			if ctx.Err() != nil {

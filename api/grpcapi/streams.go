@@ -1,9 +1,11 @@
 package grpcapi
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -35,7 +37,7 @@ func (s *streamService) DescribeStream(ctx context.Context, req *runnelv1.Descri
 }
 
 func (s *streamService) ListStreams(ctx context.Context, req *runnelv1.ListStreamsRequest) (*runnelv1.ListStreamsResponse, error) {
-	limit := orElse(req.GetLimit(), defaultStreams)
+	limit := cmp.Or(req.GetLimit(), defaultStreams)
 	err := checkRange("limit", limit, 1, maxPage)
 	if err == nil && req.GetAfter() != "" {
 		err = stream.CheckFullName(req.GetAfter())
@@ -47,17 +49,13 @@ func (s *streamService) ListStreams(ctx context.Context, req *runnelv1.ListStrea
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	resp := &runnelv1.ListStreamsResponse{More: more}
-	for _, info := range infos {
-		resp.Streams = append(resp.Streams, streamMessage(info))
-	}
-	return resp, nil
+	return &runnelv1.ListStreamsResponse{Streams: lists.Map(infos, streamMessage), More: more}, nil
 }
 
 func (s *streamService) ListShards(ctx context.Context, req *runnelv1.ListShardsRequest) (*runnelv1.ListShardsResponse, error) {
-	limit := orElse(req.GetLimit(), defaultShards)
+	limit := cmp.Or(req.GetLimit(), defaultShards)
 	filter, filterErr := shardFilter(req.GetFilter())
-	err := firstOf(stream.CheckFullName(req.GetStream()), checkRange("limit", limit, 1, maxPage), filterErr)
+	err := cmp.Or(stream.CheckFullName(req.GetStream()), checkRange("limit", limit, 1, maxPage), filterErr)
 	if err != nil {
 		return nil, wire.Status(err)
 	}
@@ -77,7 +75,7 @@ func (s *streamService) ListShards(ctx context.Context, req *runnelv1.ListShards
 }
 
 func (s *streamService) SplitShard(ctx context.Context, req *runnelv1.SplitShardRequest) (*runnelv1.SplitShardResponse, error) {
-	err := firstOf(stream.CheckFullName(req.GetStream()), checkShard(req.GetShard()), checkGiven("at", req.GetAt() != nil))
+	err := cmp.Or(stream.CheckFullName(req.GetStream()), checkShard(req.GetShard()), checkGiven("at", req.GetAt() != nil))
 	if err == nil {
 		err = s.broker.SplitShard(ctx, req.GetStream(), req.GetShard(), hashKey(req.GetAt()))
 	}
@@ -85,7 +83,7 @@ func (s *streamService) SplitShard(ctx context.Context, req *runnelv1.SplitShard
 }
 
 func (s *streamService) MergeShards(ctx context.Context, req *runnelv1.MergeShardsRequest) (*runnelv1.MergeShardsResponse, error) {
-	err := firstOf(stream.CheckFullName(req.GetStream()), checkShard(req.GetShard()), checkShard(req.GetAdjacentShard()))
+	err := cmp.Or(stream.CheckFullName(req.GetStream()), checkShard(req.GetShard()), checkShard(req.GetAdjacentShard()))
 	if err == nil {
 		err = s.broker.MergeShards(ctx, req.GetStream(), req.GetShard(), req.GetAdjacentShard())
 	}
@@ -93,7 +91,7 @@ func (s *streamService) MergeShards(ctx context.Context, req *runnelv1.MergeShar
 }
 
 func (s *streamService) UpdateShardCount(ctx context.Context, req *runnelv1.UpdateShardCountRequest) (*runnelv1.UpdateShardCountResponse, error) {
-	err := firstOf(stream.CheckFullName(req.GetStream()), checkRange("target", req.GetTarget(), 1, maxCount))
+	err := cmp.Or(stream.CheckFullName(req.GetStream()), checkRange("target", req.GetTarget(), 1, maxCount))
 	current := 0
 	if err == nil {
 		current, err = s.broker.UpdateShardCount(ctx, req.GetStream(), int(req.GetTarget()))
@@ -102,7 +100,7 @@ func (s *streamService) UpdateShardCount(ctx context.Context, req *runnelv1.Upda
 }
 
 func (s *streamService) SetRetention(ctx context.Context, req *runnelv1.SetRetentionRequest) (*runnelv1.SetRetentionResponse, error) {
-	err := firstOf(stream.CheckFullName(req.GetStream()), checkRetention(req.GetHours()))
+	err := cmp.Or(stream.CheckFullName(req.GetStream()), checkRetention(req.GetHours()))
 	if err == nil {
 		err = s.broker.SetRetention(ctx, req.GetStream(), int(req.GetHours()), broker.RetentionSet)
 	}

@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/runnel-io/runnel/broker"
@@ -51,7 +52,7 @@ func streamSpec(req *runnelv1.CreateStreamRequest) (broker.StreamSpec, error) {
 	if !spec.OnDemand && (spec.ScatterKeys || spec.WarmMiBps > 0) {
 		errs = append(errs, stream.Errorf(stream.CodeInvalidArgument, "warm throughput and automatic record distribution require an on-demand stream"))
 	}
-	return spec, firstOf(append(errs, checkWarm(req.GetWarmMibps()))...)
+	return spec, cmp.Or(append(errs, checkWarm(req.GetWarmMibps()))...)
 }
 
 func checkRecordKiB(kib uint32) error {

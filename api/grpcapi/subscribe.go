@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -87,12 +89,12 @@ func (p *pusher[S]) begin(ctx context.Context) error {
 	place, placeErr := from(p.start.GetFrom())
 	terms, termsErr := termsOf(p.start)
 	terms.LimitAnonymous = p.service.cfg.LimitSubscriptions
-	if err := firstOf(stream.CheckFullName(p.start.GetStream()), checkShard(p.start.GetShard()), placeErr, termsErr); err != nil {
+	if err := cmp.Or(stream.CheckFullName(p.start.GetStream()), checkShard(p.start.GetShard()), placeErr, termsErr); err != nil {
 		return err
 	}
 	of := broker.Resource{Stream: p.start.GetStream()}
 	as := broker.Resource{Stream: of.Stream, Consumer: terms.Consumer}
-	if err := firstOf(allow(ctx, of), allow(ctx, as)); err != nil {
+	if err := cmp.Or(allow(ctx, of), allow(ctx, as)); err != nil {
 		return err
 	}
 	sub, err := p.service.broker.SubscribeOn(ctx, p.start.GetStream(), p.start.GetShard(), place, terms)
@@ -344,7 +346,7 @@ func (p *pusher[S]) sendAll(ctx context.Context, m *pushed) (lags bool, err erro
 	}
 	if m.Ended {
 		return false, p.grpc.Send(&runnelv1.SubscribeResponse{Response: &runnelv1.SubscribeResponse_End{
-			End: &runnelv1.SubscribeEnd{Children: childMessages(m.Children)},
+			End: &runnelv1.SubscribeEnd{Children: lists.Map(m.Children, childMessage)},
 		}})
 	}
 	return lags, nil

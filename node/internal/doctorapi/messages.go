@@ -8,13 +8,10 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
-func findingMessages(findings diagnosis.Findings) (all []*runnelv1.Finding) {
-	for _, f := range findings {
-		all = append(all, &runnelv1.Finding{
-			Check: f.Check, Result: string(f.Result), Seen: f.Seen, Remedy: f.Do, Kind: f.Kind, Node: f.Node, Subject: f.Subject,
-		})
+func findingMessage(f diagnosis.Finding) *runnelv1.Finding {
+	return &runnelv1.Finding{
+		Check: f.Check, Result: string(f.Result), Seen: f.Seen, Remedy: f.Do, Kind: f.Kind, Node: f.Node, Subject: f.Subject,
 	}
-	return all
 }
 
 func nodeMessage(n *client.NodeStatus) *runnelv1.NodeHealth {

@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/internal/domain/sandbox"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node/diagnosis"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -121,9 +122,9 @@ func (s *server) diagnose(ctx context.Context) (*runnelv1.DiagnoseResponse, erro
 		if reason := status.Nodes[0].NotReady; reason != "" {
 			findings.Add("nodes", diagnosis.Fail, "the node is not ready: "+reason, "check the node's log")
 		}
-		resp.Findings = findingMessages(findings)
+		resp.Findings = lists.Map(findings, findingMessage)
 	} else {
-		resp.Findings = findingMessages(diagnosis.Cluster(&status, reports, time.Now()))
+		resp.Findings = lists.Map(diagnosis.Cluster(&status, reports, time.Now()), findingMessage)
 	}
 	return resp, nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service"
@@ -36,7 +37,7 @@ func (s *server) VerifyCluster(ctx context.Context, req *runnelv1.VerifyClusterR
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	return &runnelv1.VerifyClusterResponse{Reports: reportMessages(reports)}, nil
+	return &runnelv1.VerifyClusterResponse{Reports: lists.Map(reports, reportMessage)}, nil
 }
 
 func (s *server) ListDamage(ctx context.Context, req *runnelv1.ListDamageRequest) (*runnelv1.ListDamageResponse, error) {
@@ -46,7 +47,7 @@ func (s *server) ListDamage(ctx context.Context, req *runnelv1.ListDamageRequest
 			return nil, wire.Status(err)
 		}
 	}
-	reports := reportMessages(s.broker.Repair().Known(ctx))
+	reports := lists.Map(s.broker.Repair().Known(ctx), reportMessage)
 	if name != "" {
 		for _, r := range reports {
 			keepLossesOf(name, r)
@@ -85,30 +86,24 @@ func (s *server) AcceptLoss(ctx context.Context, req *runnelv1.AcceptLossRequest
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	return &runnelv1.AcceptLossResponse{Accepted: rangeMessages(accepted)}, nil
+	return &runnelv1.AcceptLossResponse{Accepted: lists.Map(accepted, rangeMessage)}, nil
 }
 
-func reportMessages(reports []damage.NodeReport) (all []*runnelv1.DamageReport) {
-	for _, r := range reports {
-		m := &runnelv1.DamageReport{
-			Node: r.Node, Error: validText(r.Error), Done: r.Done,
-			CheckedBytes: r.CheckedBytes, TotalBytes: r.TotalBytes, CheckedObjects: r.CheckedObjects, Repaired: r.Repaired,
-		}
-		for _, f := range r.Findings {
-			m.Findings = append(m.Findings, &runnelv1.DamageFinding{
-				Subject: f.Subject, Problem: validText(f.Problem), Lost: rangeMessages(f.Lost), MoreLost: int64(f.MoreLost),
-			})
-		}
-		all = append(all, m)
+func reportMessage(r damage.NodeReport) *runnelv1.DamageReport {
+	return &runnelv1.DamageReport{
+		Node: r.Node, Error: validText(r.Error), Done: r.Done, Findings: lists.Map(r.Findings, findingMessage),
+		CheckedBytes: r.CheckedBytes, TotalBytes: r.TotalBytes, CheckedObjects: r.CheckedObjects, Repaired: r.Repaired,
 	}
-	return all
 }
 
-func rangeMessages(gaps []damage.Gap) (all []*runnelv1.LostRange) {
-	for _, g := range gaps {
-		all = append(all, &runnelv1.LostRange{Stream: g.Stream, Shard: g.Shard, First: g.First, Last: g.Last, Records: g.Records})
+func findingMessage(f damage.Finding) *runnelv1.DamageFinding {
+	return &runnelv1.DamageFinding{
+		Subject: f.Subject, Problem: validText(f.Problem), Lost: lists.Map(f.Lost, rangeMessage), MoreLost: int64(f.MoreLost),
 	}
-	return all
+}
+
+func rangeMessage(g damage.Gap) *runnelv1.LostRange {
+	return &runnelv1.LostRange{Stream: g.Stream, Shard: g.Shard, First: g.First, Last: g.Last, Records: g.Records}
 }
 
 // validText is for errors that may quote damaged bytes, which a protobuf string cannot hold.
