@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -118,9 +119,7 @@ func Take(ctx context.Context, from Source, to Place, o Options) (*Manifest, err
 const maxRestarts = 64
 
 func takeOnce(ctx context.Context, from Source, to Place, o Options) (*Manifest, error) {
-	if o.Patience == 0 {
-		o.Patience = 10 * time.Minute
-	}
+	o.Patience = cmp.Or(o.Patience, 10*time.Minute)
 	t := &taking{Options: o, from: from, to: to, have: map[string]bool{}, known: map[segmentKey]Segment{}, copied: map[tier.Ref][]Piece{}}
 	salt, err := salted(o.Random)
 	if err != nil {

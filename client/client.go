@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,9 +60,7 @@ const (
 //
 // New does not connect. The client connects on the first call and reconnects automatically.
 func New(addr string, opts ...Option) (*Client, error) {
-	if addr == "" {
-		addr = DefaultAddr
-	}
+	addr = cmp.Or(addr, DefaultAddr)
 	c, err := newClient(opts)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -100,12 +101,8 @@ type Engine struct {
 
 // New makes an Engine.
 func New(cfg Config) *Engine {
-	if cfg.Memory == 0 {
-		cfg.Memory = DefaultMemory
-	}
-	if cfg.Node == "" {
-		cfg.Node = rand.Text()
-	}
+	cfg.Memory = cmp.Or(cfg.Memory, DefaultMemory)
+	cfg.Node = cmp.Or(cfg.Node, rand.Text())
 	if cfg.Incarnation == nil {
 		cfg.Incarnation = func(string) stream.StreamID { return 0 }
 	}
@@ -115,9 +112,7 @@ func New(cfg Config) *Engine {
 	if cfg.ReadBarrier == nil {
 		cfg.ReadBarrier = func(context.Context) error { return nil }
 	}
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	small := cfg.Plan.ShareOr(memory.SmallBatches, 0) // both lanes have the same, so that a batch can move
 	share := func(use memory.Use, bytes int64) lane {
 		return lane{newPool(cfg.Plan.ShareOr(use, bytes), small), semaphore.NewWeighted(batchesAtOnce)}

@@ -322,8 +322,7 @@ var errUnsigned = stream.Errorf(stream.CodeAccessDenied, "the request is not sig
 
 // refusal is an error of the guard in this API.
 func refusal(err error) error {
-	var e *auth.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*auth.Error](err); ok {
 		return stream.Errorf(stream.CodeAccessDenied, "%s: %s", e.Code, e.Message)
 	}
 	return err

@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -47,9 +48,7 @@ type keyService struct {
 
 func (s *keyService) CreateKey(ctx context.Context, req *runnelv1.CreateKeyRequest) (*runnelv1.CreateKeyResponse, error) {
 	k := metadata.AccessKey{Account: req.GetAccount(), Note: req.GetUser(), Policies: req.GetPolicies()}
-	if k.Account == "" {
-		k.Account = s.cfg.Home.Account
-	}
+	k.Account = cmp.Or(k.Account, s.cfg.Home.Account)
 	if err := checkKey(&k, req.GetExpiresAfterMs()); err != nil {
 		return nil, wire.Status(err)
 	}
@@ -164,9 +163,7 @@ func (s *keyService) RotateKey(ctx context.Context, req *runnelv1.RotateKeyReque
 
 // succeed makes the key that comes after another: for the same user, for as long a life.
 func (s *keyService) succeed(ctx context.Context, k metadata.AccessKey) (*runnelv1.NewKey, error) {
-	if k.Note == "" {
-		k.Note = k.ID
-	}
+	k.Note = cmp.Or(k.Note, k.ID)
 	if k.ExpiresMs != 0 {
 		k.ExpiresMs += s.cfg.Now().UnixMilli() - k.CreatedMs
 	}

@@ -336,8 +336,7 @@ func (b *putBatch) take(places []int, results []broker.PutResult) {
 }
 
 func asError(err error) *stream.Error {
-	var e *stream.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*stream.Error](err); ok {
 		return e
 	}
 	return wire.ToError(wire.FromError(err))

@@ -9,6 +9,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,9 +66,7 @@ const stageDir = "restoring"
 // next Run removes. A backup with a kind of group that this binary lacks is rejected
 // with an error that matches kind.ErrUnknown.
 func Run(ctx context.Context, cfg Config) (Result, error) {
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if err := checkManifest(cfg.Manifest); err != nil {
 		return Result{}, err
 	}

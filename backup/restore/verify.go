@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,9 +19,7 @@ import (
 // The error for a corrupt backup matches backup.ErrDamaged and names every file
 // that is missing or fails its checksum.
 func Verify(ctx context.Context, cfg Config) (Result, error) {
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if err := checkManifest(cfg.Manifest); err != nil {
 		return Result{}, err
 	}

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -145,11 +146,7 @@ const maxCheckpoints = 100
 // keep stores checkpoints of all shards together: every while, and at once when somebody
 // waits for one.
 func (c *Consumer) keep() {
-	every := c.cfg.every
-	if every == 0 {
-		every = time.Second
-	}
-	tick := time.NewTicker(every)
+	tick := time.NewTicker(cmp.Or(c.cfg.every, time.Second))
 	defer tick.Stop()
 	for {
 		select {

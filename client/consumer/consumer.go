@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -146,12 +147,7 @@ func (c *Consumer) Progress() []ShardProgress {
 func (c *Consumer) all() []*reader {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	rs := make([]*reader, 0, len(c.readers))
-	for _, r := range c.readers {
-		rs = append(rs, r)
-	}
-	slices.SortFunc(rs, func(a, b *reader) int { return cmp.Compare(a.lease.Shard, b.lease.Shard) })
-	return rs
+	return slices.SortedFunc(maps.Values(c.readers), func(a, b *reader) int { return cmp.Compare(a.lease.Shard, b.lease.Shard) })
 }
 
 // fail ends Run.

@@ -61,11 +61,7 @@ func (r *reader) attempt(records []Record) error {
 		if _, hopeless := errors.AsType[*poison](err); hopeless || n == cfg.attempts {
 			return r.giveUp(records, n, err)
 		}
-		pause := cfg.max
-		if cfg.base <= cfg.max>>(n-1) {
-			pause = cfg.base << (n - 1)
-		}
-		if !retry.Sleep(r.reading, pauseBelow(pause)) {
+		if !retry.Sleep(r.reading, pauseBelow(retry.Backoff(cfg.base, cfg.max, n))) {
 			return errAsked
 		}
 	}

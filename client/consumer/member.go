@@ -24,18 +24,14 @@ func (c *Consumer) attend(ctx context.Context) error {
 		if err != nil && (hopeless(err) || stream.CodeOf(err) == stream.CodeLimitExceeded) {
 			return err
 		}
-		t := time.NewTimer(pause)
 		select {
-		case <-t.C:
+		case <-time.After(pause):
 		case <-c.changed:
 		case err := <-c.failed:
-			t.Stop()
 			return err
 		case <-ctx.Done():
-			t.Stop()
 			return nil
 		}
-		t.Stop()
 	}
 }
 
@@ -160,14 +156,12 @@ func (c *Consumer) leave() {
 	c.mu.Unlock()
 	pause := c.patience() / 10 // a heartbeat may have been due, or been canceled
 	for waiting := true; waiting; {
-		t := time.NewTimer(pause)
 		select {
 		case <-c.idle:
 			waiting = false
-		case <-t.C:
+		case <-time.After(pause):
 			pause, _ = c.beat(c.working) // what it assigns is not begun
 		}
-		t.Stop()
 	}
 	c.reading.Wait()
 	ctx, cancel := context.WithTimeout(c.working, c.patience())

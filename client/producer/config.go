@@ -1,6 +1,7 @@
 package producer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -69,18 +70,10 @@ func (c Config) withDefaults() Config {
 			c.Lanes = 4
 		}
 	}
-	if c.BufferBytes == 0 {
-		c.BufferBytes = 32 << 20
-	}
-	if c.BufferRecords == 0 {
-		c.BufferRecords = 50_000
-	}
-	if c.BatchBytes == 0 {
-		c.BatchBytes = stream.MaxOnceBytes
-	}
-	if c.Timeout == 0 {
-		c.Timeout = 2 * time.Minute
-	}
+	c.BufferBytes = cmp.Or(c.BufferBytes, 32<<20)
+	c.BufferRecords = cmp.Or(c.BufferRecords, 50_000)
+	c.BatchBytes = cmp.Or(c.BatchBytes, stream.MaxOnceBytes)
+	c.Timeout = cmp.Or(c.Timeout, 2*time.Minute)
 	return c
 }
 

@@ -6,6 +6,7 @@ package copycommand
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -169,10 +170,5 @@ func (c *Command) Options() string {
 
 // Has tells whether a word is among the options.
 func (c *Command) Has(word string) bool {
-	for _, t := range c.options {
-		if t.is(word) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.options, func(t token) bool { return t.is(word) })
 }

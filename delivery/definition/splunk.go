@@ -1,6 +1,7 @@
 package definition
 
 import (
+	"strings"
 	"time"
 	"unicode"
 )
@@ -32,10 +33,8 @@ func (s *Splunk) check(string) error {
 	if err := s.Kept.check(); err != nil {
 		return err
 	}
-	for _, c := range s.Token {
-		if unicode.IsControl(c) {
-			return invalid("HECToken must not contain control characters.")
-		}
+	if strings.ContainsFunc(string(s.Token), unicode.IsControl) {
+		return invalid("HECToken must not contain control characters.")
 	}
 	return s.checkCommon(maxMiB, maxSec)
 }

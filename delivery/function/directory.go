@@ -55,9 +55,7 @@ func Open(cfg Config) (*Directory, error) {
 	if info, err := os.Stat(cfg.Dir); err != nil || !info.IsDir() {
 		return nil, errors.Join(fmt.Errorf("%s is not a directory", cfg.Dir), err)
 	}
-	if cfg.Timeout == 0 {
-		cfg.Timeout = processing.LongestCall
-	}
+	cfg.Timeout = cmp.Or(cfg.Timeout, processing.LongestCall)
 	return &Directory{cfg: cfg}, nil
 }
 

@@ -2,6 +2,7 @@ package function
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,9 +49,7 @@ var _ processing.Functions = (*Modules)(nil)
 
 // OpenModules makes Modules of a directory that Open takes.
 func OpenModules(cfg Config) *Modules {
-	if cfg.Timeout == 0 {
-		cfg.Timeout = processing.LongestCall
-	}
+	cfg.Timeout = cmp.Or(cfg.Timeout, processing.LongestCall)
 	return &Modules{cfg: cfg, places: make(chan struct{}, mostModules), compiled: make(map[string]*module)}
 }
 

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,9 +36,7 @@ type Config struct {
 // damaged so that it cannot even be opened, kind.ErrUnknown if it has a kind of
 // group that this binary lacks.
 func Run(ctx context.Context, cfg Config) (report *Report, err error) {
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	store, err := storage.Open(storage.Config{Dir: node.StoreDir(cfg.Dir), FS: cfg.FS, Logger: cfg.Logger, ReadOnly: true})
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -30,12 +31,8 @@ func NewRequests(reg prometheus.Registerer) *Requests {
 // Answered is for awsapi.Config.Observe. The operation is one that exists, or
 // "": what a client may invent must not become a label.
 func (r *Requests) Answered(operation, code string, elapsed time.Duration) {
-	if operation == "" {
-		operation = "unknown"
-	}
-	if code == "" {
-		code = "OK"
-	}
+	operation = cmp.Or(operation, "unknown")
+	code = cmp.Or(code, "OK")
 	r.seconds.WithLabelValues(operation).Observe(elapsed.Seconds())
 	r.answers.WithLabelValues(operation, code).Inc()
 }

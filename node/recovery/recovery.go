@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -89,9 +90,7 @@ func Look(cfg Config) (plan Plan, err error) {
 }
 
 func (c *Config) open(readOnly bool) (*storage.Store, error) {
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	return storage.Open(storage.Config{Dir: node.StoreDir(c.Dir), FS: c.FS, Logger: c.Logger, ReadOnly: readOnly})
 }
 

@@ -83,8 +83,7 @@ func about(container, name string, err error) error {
 		return nil
 	}
 	err = destination.Cause(err)
-	var said *azcore.ResponseError
-	if errors.As(err, &said) {
+	if said, ok := errors.AsType[*azcore.ResponseError](err); ok {
 		err = fmt.Errorf("the server returned %d %.100s", said.StatusCode, said.ErrorCode)
 		if refused(said) {
 			err = &destination.Error{Refused: true, Err: err}

@@ -22,8 +22,8 @@ func place(name string) string { return strings.ReplaceAll(name, "/", "\x00") }
 // List implements destination.Archive.
 func (s *Store) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
 	top, behind := ".", place(after)
-	if dir, _, below := cutLast(prefix); below {
-		top = path.Clean(dir)
+	if i := strings.LastIndexByte(prefix, '/'); i >= 0 {
+		top = path.Clean(prefix[:i])
 	}
 	return func(yield func(string, error) bool) {
 		if !fs.ValidPath(top) {
@@ -53,14 +53,6 @@ func (s *Store) List(ctx context.Context, prefix, after string) iter.Seq2[string
 			yield("", err)
 		}
 	}
-}
-
-func cutLast(name string) (dir, rest string, found bool) {
-	i := strings.LastIndexByte(name, '/')
-	if i < 0 {
-		return "", name, false
-	}
-	return name[:i], name[i+1:], true
 }
 
 // Open implements destination.Archive.

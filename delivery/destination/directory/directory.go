@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -78,7 +79,7 @@ func (s *Store) Put(ctx context.Context, o destination.Object) error {
 	if err := objectname.Check(o.Name); err != nil {
 		return err
 	}
-	if within(o.Name, unfinished) {
+	if strings.HasPrefix(o.Name+"/", unfinished+"/") {
 		return fmt.Errorf("%.100q is not a valid object name in a directory", o.Name)
 	}
 	temporary := path.Join(unfinished, rand.Text())
@@ -103,10 +104,6 @@ func (s *Store) Get(ctx context.Context, name string, most int64) ([]byte, error
 	}
 	b, err := destination.ReadUpTo(f, most)
 	return b, errors.Join(err, f.Close())
-}
-
-func within(name, dir string) bool {
-	return name == dir || len(name) > len(dir) && name[:len(dir)+1] == dir+"/"
 }
 
 func (s *Store) forget(file string) error {

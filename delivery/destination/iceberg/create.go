@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -46,10 +47,8 @@ func (c *Catalog) Create(ctx context.Context, t *NewTable) error {
 	if err != nil {
 		return err
 	}
-	properties := object{"format-version": "2", "write.parquet.compression-codec": strings.ToLower(t.Compression)}
-	for name, value := range t.Properties {
-		properties[name] = value
-	}
+	properties := map[string]string{"format-version": "2", "write.parquet.compression-codec": strings.ToLower(t.Compression)}
+	maps.Copy(properties, t.Properties)
 	var made struct{}
 	err = client.do(ctx, http.MethodPost, below+"/namespaces/"+url.PathEscape(strings.ReplaceAll(t.At.Database, ".", "\x1f"))+"/tables", object{
 		"name": t.At.Name, "schema": schema, "partition-spec": object{"spec-id": 0, "fields": partitions}, "properties": properties,

@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -240,9 +241,7 @@ func bucket(n int64, column *hive.Type) (func(v any) any, error) {
 		var b []byte
 		switch v := v.(type) {
 		case int64:
-			for i := range 8 {
-				b = append(b, byte(v>>(8*i)))
-			}
+			b = binary.LittleEndian.AppendUint64(nil, uint64(v))
 		case *big.Int:
 			b = twosComplement(v, minimalBytes(v))
 		case string:

@@ -128,8 +128,7 @@ func (s *Store) conditional(do func(ifNoneMatch *string) error) error {
 
 // status is that of the answer which an error came with, 0 if there is none.
 func status(err error) int {
-	var answer *awshttp.ResponseError
-	if errors.As(err, &answer) {
+	if answer, ok := errors.AsType[*awshttp.ResponseError](err); ok {
 		return answer.HTTPStatusCode()
 	}
 	return 0

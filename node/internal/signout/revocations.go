@@ -81,10 +81,7 @@ func (s *Sessions) Run(stop <-chan struct{}, log *slog.Logger) {
 		<-stop
 		cancel()
 	}()
-	for {
-		if !retry.Sleep(ctx, sweepInterval) {
-			return
-		}
+	for retry.Sleep(ctx, sweepInterval) {
 		if err := s.sweep(ctx); err != nil && ctx.Err() == nil {
 			log.Warn("cannot remove expired revocations of console sessions", "error", err)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -156,9 +157,7 @@ func (s *Sessions) End(r *http.Request, token string) (auth.Session, error) {
 		if code := stream.CodeOf(err); err == nil || code == stream.CodeValidation || code == stream.CodeLimitExceeded || code == stream.CodeDiskFull {
 			return session, err
 		}
-		select { // another session of the key has signed out meanwhile, or the leader has changed
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, 50*time.Millisecond) { // another session of the key has signed out meanwhile, or the leader has changed
 			return session, err
 		}
 	}
