@@ -1,6 +1,8 @@
 package definition
 
 import (
+	"reflect"
+	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/stream"
@@ -15,35 +17,9 @@ type Kind interface {
 }
 
 // kinds are the destinations that the definition has; there must be one.
-func (d *Definition) kinds() (all []Kind) {
-	if d.S3 != nil {
-		all = append(all, d.S3)
-	}
-	if d.HTTP != nil {
-		all = append(all, d.HTTP)
-	}
-	if d.Kafka != nil {
-		all = append(all, d.Kafka)
-	}
-	if d.Stream != nil {
-		all = append(all, d.Stream)
-	}
-	if d.Search != nil {
-		all = append(all, d.Search)
-	}
-	if d.Splunk != nil {
-		all = append(all, d.Splunk)
-	}
-	if d.Redshift != nil {
-		all = append(all, d.Redshift)
-	}
-	if d.Channel != nil {
-		all = append(all, d.Channel)
-	}
-	if d.Iceberg != nil {
-		all = append(all, d.Iceberg)
-	}
-	return all
+func (d *Definition) kinds() []Kind {
+	all := []Kind{d.S3, d.HTTP, d.Kafka, d.Stream, d.Search, d.Splunk, d.Redshift, d.Channel, d.Iceberg}
+	return slices.DeleteFunc(all, func(k Kind) bool { return reflect.ValueOf(k).IsNil() })
 }
 
 // Word is what the metrics of Firehose call the kind of the destination, in the spelling of
