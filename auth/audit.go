@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -109,10 +110,7 @@ func (a *Audit) Write(at time.Time, by *Caller, c Call) {
 	if !ok {
 		return
 	}
-	outcome := c.Code
-	if outcome == "" {
-		outcome = "ok"
-	}
+	outcome := cmp.Or(c.Code, "ok")
 	const longest = 128
 	id := by.AccessKeyID
 	line := slog.NewRecord(at, slog.LevelInfo, c.Action, 0)

@@ -79,9 +79,7 @@ type Guard struct {
 
 // New returns a Guard.
 func New(cfg Config) *Guard {
-	if cfg.Mode == "" {
-		cfg.Mode = Form
-	}
+	cfg.Mode = cmp.Or(cfg.Mode, Form)
 	if cfg.Home == (stream.Realm{}) {
 		cfg.Home = stream.Realm{Account: "000000000000", Region: "us-east-1"}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -139,10 +140,7 @@ func anyKey(name string) func(any) []string {
 }
 
 func always(prefix string, names []string) func(any) []string {
-	actions := make([]string, len(names))
-	for i, name := range names {
-		actions[i] = prefix + name
-	}
+	actions := lists.Map(names, func(name string) string { return prefix + name })
 	return func(any) []string { return actions }
 }
 

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,11 +27,7 @@ type value struct {
 }
 
 func (v *value) errorf(format string, args ...any) error {
-	place := v.place
-	if place == "" {
-		place = "the document"
-	}
-	return fmt.Errorf("%s: %s", place, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%s: %s", cmp.Or(v.place, "the document"), fmt.Sprintf(format, args...))
 }
 
 // read reads a document. A name that stands twice in an object is refused: one of the

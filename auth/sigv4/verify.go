@@ -1,6 +1,7 @@
 package sigv4
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -57,10 +58,7 @@ func PayloadOf(body []byte) Payload { return Payload{sha256.Sum256(body), len(bo
 // Verify tells whether s, which was read from r, signs r with its body for these terms.
 func (v *Verifier) Verify(s *Signature, r *http.Request, body Payload, t Terms) error {
 	hash := hex.EncodeToString(body.hash[:])
-	claimed := s.payloadHash(r)
-	if claimed == "" {
-		claimed = hash
-	}
+	claimed := cmp.Or(s.payloadHash(r), hash)
 	if _, _, err := v.verify(s, r, body.length, claimed, t); err != nil {
 		return err
 	}

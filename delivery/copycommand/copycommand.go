@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 // Command is a CopyCommand.
@@ -85,10 +87,7 @@ func (c *Command) Target() string {
 	if len(c.Columns) == 0 {
 		return Quote(c.Table...)
 	}
-	columns := make([]string, len(c.Columns))
-	for i, name := range c.Columns {
-		columns[i] = Quote(name)
-	}
+	columns := lists.Map(c.Columns, func(name string) string { return Quote(name) })
 	return Quote(c.Table...) + " (" + strings.Join(columns, ", ") + ")"
 }
 

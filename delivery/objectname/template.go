@@ -3,6 +3,7 @@ package objectname
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -71,12 +72,7 @@ func expression(space, value string) (piece, error) {
 
 // has tells whether there is an expression of a namespace; value "" stands for any.
 func (t template) has(space, value string) bool {
-	for _, p := range t {
-		if p.space == space && (value == "" || p.value == value) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t, func(p piece) bool { return p.space == space && (value == "" || p.value == value) })
 }
 
 // keys are those of records that the template names.
@@ -90,12 +86,7 @@ func (t template) keys() (keys []string) {
 }
 
 func (t template) expressions() bool {
-	for _, p := range t {
-		if p.space != "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t, func(p piece) bool { return p.space != "" })
 }
 
 // values are what expressions stand for.

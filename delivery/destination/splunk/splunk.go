@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/secrets"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 const (
@@ -199,9 +200,5 @@ func (a *attempt) channel(group []destination.Record) string {
 }
 
 func ids(group []destination.Record) []destination.ID {
-	all := make([]destination.ID, len(group))
-	for i := range group {
-		all[i] = group[i].ID
-	}
-	return all
+	return lists.Map(group, func(r destination.Record) destination.ID { return r.ID })
 }
