@@ -67,9 +67,7 @@ func idOf(id destination.ID) string {
 
 func (t *transformer) event(records []destination.Record) ([]byte, error) {
 	var id [16]byte
-	if _, err := rand.Read(id[:]); err != nil {
-		return nil, err
-	}
+	_, _ = rand.Read(id[:]) // never fails
 	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
 	e := event{
 		InvocationID: fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]),

@@ -137,9 +137,7 @@ func (u *upload) checksum() blob.TransferValidationType {
 // send sends a block.
 func (u *upload) send() error {
 	if len(u.blocks) == 0 {
-		if _, err := rand.Read(u.writer[:]); err != nil {
-			return err
-		}
+		_, _ = rand.Read(u.writer[:]) // never fails
 	}
 	id := base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(u.writer[:], uint32(len(u.blocks))))
 	return u.request(func(ctx context.Context) error {

@@ -203,9 +203,7 @@ func wait(ctx context.Context, try int) error {
 // stores their list.
 func (d *Destination) snapshot(ctx context.Context, m *metadata, w *rows, manifest file) (*snapshot, error) {
 	var id [8]byte
-	if _, err := rand.Read(id[:]); err != nil {
-		return nil, err
-	}
+	_, _ = rand.Read(id[:]) // never fails
 	s := &snapshot{
 		ID: int64(binary.BigEndian.Uint64(id[:]) & math.MaxInt64), Sequence: m.Sequence + 1, AtMs: max(d.now().UnixMilli(), m.UpdatedMs),
 		SchemaID: w.table.meta.SchemaID, Summary: map[string]string{"operation": "append", summaryBatch: w.batch},
