@@ -137,6 +137,21 @@ func (m *Manager) Release(ctx context.Context, q Queue, dead bool, handles []str
 	return m.settle(ctx, newRequest(opRelease, q, dead, handles))
 }
 
+// ReleaseUnsent releases received records that were not sent, even if ctx has ended. If that fails or
+// takes longer than timeout, they return after their visibility timeout.
+func (m *Manager) ReleaseUnsent(ctx context.Context, q Queue, dead bool, records []Record, timeout time.Duration) {
+	if len(records) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	handles := make([]string, len(records))
+	for i := range records {
+		handles[i] = records[i].Handle
+	}
+	_, _ = m.Release(ctx, q, dead, handles)
+}
+
 // Stats counts a queue's records.
 func (m *Manager) Stats(ctx context.Context, q Queue) (Stats, error) {
 	resp, err := m.route(ctx, newRequest(opStats, q, false, nil))

@@ -85,7 +85,7 @@ func (a api) receive(kind recordKind) awsapi.Operation {
 			if len(records) > 0 {
 				// During the wait the caller may have left, or lost its permission.
 				if err = cmp.Or(ctx.Err(), r.Authorize("kinesis:"+name, q.ARN()), a.reserveResponse(r, records)); err != nil {
-					a.release(ctx, q, kind, records)
+					a.queues.Records.ReleaseUnsent(ctx, q.Dispatch(), kind.dead, records, releaseTimeout)
 				}
 			}
 			if err != nil && ctx.Err() == context.Canceled {
@@ -109,17 +109,6 @@ func (a api) reserveResponse(r *awsapi.Request, records []dispatch.Record) error
 	}
 	r.WhenSent(func() { a.responses.Release(bytes) })
 	return nil
-}
-
-// release returns unsent records to the queue. If that fails, they return after their visibility timeout.
-func (a api) release(ctx context.Context, q *control.Queue, kind recordKind, records []dispatch.Record) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
-	defer cancel()
-	handles := make([]string, len(records))
-	for i := range records {
-		handles[i] = records[i].Handle
-	}
-	_, _ = a.queues.Records.Release(ctx, q.Dispatch(), kind.dead, handles)
 }
 
 func recordList(records []dispatch.Record) shape.Reply {

@@ -249,7 +249,7 @@ func (c *session) deliver(ctx context.Context, limit int) error {
 	if err != nil {
 		return err
 	}
-	defer func() { c.release(ctx, q, false, records) }()
+	defer func() { c.Queues.Records.ReleaseUnsent(ctx, q, false, records, settleTimeout) }()
 	c.credit.Add(-int64(len(records)))
 	for err == nil && ctx.Err() == nil && len(records) > 0 {
 		n := min(len(records), int(cmp.Or(c.start.GetLimit(), dispatch.MaxBatch)))

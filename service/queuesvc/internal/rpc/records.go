@@ -70,7 +70,7 @@ func (s *Server) ReceiveQueueRecords(ctx context.Context, req *runnelv1.ReceiveQ
 	// The caller may have lost its permission during the wait, or this node learned of the queue only now.
 	ref, _ := s.target(req) // serving has checked it
 	if err := cmp.Or(grpcapi.Authorize(ctx, receiveAction(req), ref.ARN()), grpcapi.ReserveResponse(ctx, proto.Size(resp))); err != nil {
-		s.release(ctx, q, req.GetDeadLetters(), records)
+		s.Queues.Records.ReleaseUnsent(ctx, q, req.GetDeadLetters(), records, settleTimeout)
 		return nil, wire.Status(err)
 	}
 	return resp, nil
@@ -81,20 +81,6 @@ func (s *Server) hintNode(ctx context.Context, q dispatch.Queue) {
 	if node := s.Queues.Records.ForwardsTo(q); node != "" {
 		_ = grpc.SetTrailer(ctx, metadata.Pairs(wire.QueueNode, node)) // fails only if the call has ended
 	}
-}
-
-// release gives back records that were not sent. If that fails, they return after their timeout.
-func (s *Server) release(ctx context.Context, q dispatch.Queue, dead bool, records []dispatch.Record) {
-	if len(records) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
-	defer cancel()
-	handles := make([]string, len(records))
-	for i := range records {
-		handles[i] = records[i].Handle
-	}
-	_, _ = s.Queues.Records.Release(ctx, q, dead, handles)
 }
 
 func (s *Server) SettleQueueRecords(ctx context.Context, req *runnelv1.SettleQueueRecordsRequest) (*runnelv1.SettleQueueRecordsResponse, error) {
