@@ -57,7 +57,12 @@ func (s *Service) Register(r *service.Registry) error {
 	r.AWS(analytics.V2(s.manager))
 	s.registerGRPC(r)
 	s.registerHealth(r)
-	return r.Metrics().Register(s.runner.Collector())
+	for _, c := range s.runner.Collectors() {
+		if err := r.Metrics().Register(c); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Run implements service.Service.

@@ -37,6 +37,15 @@ func (d *Definition) Catalog() (c engine.Catalog, err error) {
 	return c, nil
 }
 
+// Compile compiles the code as an application, and charges its memory to reserve.
+func (d *Definition) Compile(reserve engine.Reserve) (*engine.Program, error) {
+	catalog, err := d.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	return engine.Compile(d.Code, engine.Metered(catalog, reserve))
+}
+
 // Schemas returns the schemas of the input and the reference table, if there are any.
 func (d *Definition) Schemas() (all []*format.Schema) {
 	if d.Input != nil {

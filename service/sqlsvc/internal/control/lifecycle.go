@@ -146,10 +146,7 @@ func (m *Manager) checkRunnable(of stream.Realm, d *app.Definition) error {
 	defer m.compiling.Unlock()
 	reserved := m.Memory.Share(memory.SQL).Reserve()
 	defer reserved.Release()
-	catalog, err := d.Catalog()
-	if err == nil {
-		_, err = engine.Compile(d.Code, engine.Metered(catalog, reserved.GrowTo))
-	}
+	_, err := d.Compile(reserved.GrowTo)
 	if errors.Is(err, engine.ErrNoMemory) {
 		return err
 	}

@@ -51,7 +51,7 @@ func (b *budget) compile(s *session) (*engine.Program, error) {
 	b.compiling.Lock()
 	defer b.compiling.Unlock()
 	var short *shortage
-	program, err := compile(&s.app.Definition, func(bytes int64) bool {
+	program, err := s.app.Compile(func(bytes int64) bool {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		if total := b.total - b.sizes[s] + bytes; total > b.share.Capacity() {

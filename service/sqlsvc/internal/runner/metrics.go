@@ -7,8 +7,8 @@ import (
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 )
 
-// Collector returns the metrics of this node's applications.
-func (r *Runner) Collector() prometheus.Collector {
+// Collectors returns the metrics of this node's applications.
+func (r *Runner) Collectors() []prometheus.Collector {
 	labels := []string{"application"}
 	counter := func(name, help string, value func(Activity) int64) metric.Scraped[Activity] {
 		return metric.Counter(name, help, labels, func(a Activity) float64 { return float64(value(a)) })
@@ -44,19 +44,5 @@ func (r *Runner) Collector() prometheus.Collector {
 			}
 		},
 	}
-	return collectors{running, failed}
-}
-
-type collectors []prometheus.Collector
-
-func (all collectors) Describe(to chan<- *prometheus.Desc) {
-	for _, c := range all {
-		c.Describe(to)
-	}
-}
-
-func (all collectors) Collect(to chan<- prometheus.Metric) {
-	for _, c := range all {
-		c.Collect(to)
-	}
+	return []prometheus.Collector{running, failed}
 }

@@ -66,14 +66,6 @@ func cannotResume(err error) error {
 	return failure{fmt.Errorf("cannot resume from the checkpoint: %w; a start from NOW or TRIM_HORIZON discards it", err)}
 }
 
-func compile(d *app.Definition, reserve engine.Reserve) (*engine.Program, error) {
-	catalog, err := d.Catalog()
-	if err != nil {
-		return nil, err
-	}
-	return engine.Compile(d.Code, engine.Metered(catalog, reserve))
-}
-
 // open recovers the checkpoint, if the run continues it, and switches it to the session's definition.
 func (s *session) open(lease *checkpoint.Lease) error {
 	a := s.app
@@ -154,7 +146,7 @@ func (s *session) recover(last *setup, log [][]byte, stored checkpoint.Progress)
 		// The old code is counted but never refused, or an update to smaller code could lose the state.
 		share, held := s.runner.budget.share, int64(0)
 		defer func() { share.Release(held) }()
-		program, err = compile(&last.Definition, func(bytes int64) bool {
+		program, err = last.Definition.Compile(func(bytes int64) bool {
 			share.Add(bytes - held)
 			held = bytes
 			return true

@@ -20,7 +20,7 @@ import (
 
 func (w *world) metric(name, application string) float64 {
 	registry := prometheus.NewPedanticRegistry()
-	w.Must(registry.Register(w.runner.Collector()))
+	registry.MustRegister(w.runner.Collectors()...)
 	families, err := registry.Gather()
 	w.Must(err)
 	for _, f := range families {
