@@ -18,8 +18,8 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
+	"github.com/runnel-io/runnel/internal/service/awscall"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/internal/awscall"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/service/internal/standin"
+	"github.com/runnel-io/runnel/internal/service/standin"
 )
 
 // Supervised returns s as the service of a node that has this name. A failure of its handlers fails

@@ -47,6 +47,10 @@ var misplaced = map[string]string{
 // layerOf returns the most specific entry of layers that contains pkg, and the index of its layer.
 // The entry is "" if there is none.
 func layerOf(pkg string) (entry string, layer int) {
+	if under(pkg, "internal/service") {
+		// It is the private half of service, and lies here so that node can import new services.
+		pkg = "service"
+	}
 	for i, entries := range layers {
 		for _, e := range entries {
 			if under(pkg, e) && len(e) > len(entry) {

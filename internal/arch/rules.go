@@ -61,6 +61,7 @@ var stateMachines = map[string][]string{
 
 // metadataUsers are the service packages that may import broker/metadata. The list may only shrink.
 var metadataUsers = []string{
+	"internal/service/resource", "internal/service/shardscan", "internal/service/standin", "internal/service/fanout",
 	"service/browsesvc", "service/catalogsvc", "service/deliverysvc",
 	"service/functionsvc/internal/mapping", "service/functionsvc/internal/poller", "service/metricsvc",
 	"service/queuesvc/internal/control", "service/queuesvc/internal/dispatch", "service/queuesvc/internal/feed",
@@ -91,12 +92,12 @@ var rules = []rule{
 	},
 	{
 		name: "new services keep out of the metadata",
-		why:  "every node holds all metadata in memory, and streams depend on it; use service/internal/resource",
+		why:  "every node holds all metadata in memory, and streams depend on it; use internal/service/resource",
 		applies: func(p string) bool {
-			return under(p, "service") && !under(p, "service/internal") && !slices.Contains(metadataUsers, p)
+			return under(p, "service", "internal/service") && !slices.Contains(metadataUsers, p)
 		},
 		allows:  func(imp string) bool { return imp != self+"broker/metadata" },
-		planted: planted{"service/logsvc", self + "broker/metadata"},
+		planted: planted{"internal/service/logsvc", self + "broker/metadata"},
 	},
 	{
 		name:    "pure packages",

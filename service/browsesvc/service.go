@@ -9,9 +9,9 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/service/shardscan"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/crawler"
 	"github.com/runnel-io/runnel/internal/domain/logsink"
+	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/crawl"
-	"github.com/runnel-io/runnel/service/internal/jobs"
 )
 
 const (

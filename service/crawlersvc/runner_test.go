@@ -16,7 +16,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/principal"
 	"github.com/runnel-io/runnel/internal/lib/retry"
-	"github.com/runnel-io/runnel/service/internal/jobs"
+	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -13,11 +13,11 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/crawler"
 	"github.com/runnel-io/runnel/internal/domain/principal"
 	"github.com/runnel-io/runnel/internal/lib/cron"
+	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/catalogsvc"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/crawl"
-	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/stream"
 )
 

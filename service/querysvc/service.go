@@ -13,9 +13,9 @@ import (
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
-	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/athena"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/service/querysvc/internal/execution"

@@ -6,10 +6,10 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/deliverysvc"
-	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/metricsvc"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/analytics"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"

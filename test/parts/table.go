@@ -41,8 +41,8 @@ var (
 	storagePackages = []string{"storage", "raftlog"}
 	brokerPackages  = []string{"broker", "cluster", "kv"}
 	nodePackages    = []string{"node", "backup", "test/damage", "test/clientsim"}
-	servicePackages = []string{"service"}
-	otherPackages   = []string{".", "!storage", "!raftlog", "!broker", "!cluster", "!kv", "!node", "!backup", "!service", "!test"}
+	servicePackages = []string{"service", "internal/service"}
+	otherPackages   = []string{".", "!storage", "!raftlog", "!broker", "!cluster", "!kv", "!node", "!backup", "!service", "!internal/service", "!test"}
 )
 
 // plantedPackages are the packages in internal/lib/planted/suites.txt.

@@ -6,7 +6,7 @@ import (
 )
 
 // Appointment says which node does a service's work for a leader that does not run the service.
-// Package service/internal/standin makes and uses appointments.
+// Package internal/service/standin makes and uses appointments.
 type Appointment struct {
 	StandIn string
 	Groups  []uint32 // that the leader leads

@@ -1,4 +1,4 @@
-// Package varint decodes the binary formats of the state machines: sequences of unsigned
+// Package varint encodes and decodes the binary formats of the state machines: sequences of unsigned
 // varints, single bytes and length-prefixed strings, as drawn in docs/format.
 package varint
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/service/internal/textprep"
+	"github.com/runnel-io/runnel/internal/service/textprep"
 )
 
 const (

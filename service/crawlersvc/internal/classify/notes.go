@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/service/internal/textprep"
+	"github.com/runnel-io/runnel/internal/service/textprep"
 )
 
 // Note is a warning about rows of a file that may not be data.

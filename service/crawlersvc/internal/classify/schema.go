@@ -11,7 +11,7 @@ import (
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/crawler"
 	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/service/internal/textprep"
+	"github.com/runnel-io/runnel/internal/service/textprep"
 )
 
 // The formats, as Glue's table parameter "classification" names them.

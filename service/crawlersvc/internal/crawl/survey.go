@@ -9,8 +9,8 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/classify"
-	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/classify"
-	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
 )
 

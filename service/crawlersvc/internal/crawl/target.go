@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/crawler"
-	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -11,10 +11,10 @@ import (
 	"github.com/runnel-io/runnel/delivery/processing"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/procpool"
+	"github.com/runnel-io/runnel/internal/service/testbroker"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
-	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/stream"
 )
 

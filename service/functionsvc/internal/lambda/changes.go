@@ -8,9 +8,9 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/control"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
-	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
 )
 

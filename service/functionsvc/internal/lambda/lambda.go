@@ -14,11 +14,11 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/internal/lib/origin"
+	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/control"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
-	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/service/internal/fanout"
+	"github.com/runnel-io/runnel/internal/service/fanout"
 )
 
 const (

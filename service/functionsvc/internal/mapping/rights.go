@@ -10,7 +10,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/principal"
-	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/service/internal/shardscan"
+	"github.com/runnel-io/runnel/internal/service/shardscan"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/tags"
+	"github.com/runnel-io/runnel/internal/service/kvdoc"
+	"github.com/runnel-io/runnel/internal/service/resource"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/internal/kvdoc"
-	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -12,9 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/service/testbroker"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/deny"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/internal/lib/namepattern"
-	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/internal/service/kvdoc"
 )
 
 func checkCatalog(name string) error {

@@ -5,10 +5,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/service/kvdoc"
+	"github.com/runnel-io/runnel/internal/service/resource"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/internal/kvdoc"
-	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/service/kvdoc"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -23,10 +23,10 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/service/jobs"
+	"github.com/runnel-io/runnel/internal/service/kvdoc"
+	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/internal/jobs"
-	"github.com/runnel-io/runnel/service/internal/kvdoc"
-	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
 	"github.com/runnel-io/runnel/service/querysvc/internal/results"
 	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"

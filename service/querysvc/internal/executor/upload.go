@@ -10,7 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/metastore"
 	"github.com/runnel-io/runnel/service/querysvc/internal/output"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"

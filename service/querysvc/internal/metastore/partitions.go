@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
 	"github.com/runnel-io/runnel/stream"

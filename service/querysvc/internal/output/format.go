@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/service/internal/textprep"
+	"github.com/runnel-io/runnel/internal/service/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
 	"github.com/runnel-io/runnel/service/querysvc/internal/serde"

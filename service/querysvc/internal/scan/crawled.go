@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/service/internal/textprep"
+	"github.com/runnel-io/runnel/internal/service/textprep"
 )
 
 // A crawler saw only the beginning of a file, or nothing of a newer one. The functions in this file read

@@ -17,8 +17,8 @@ import (
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/service/internal/lake"
-	"github.com/runnel-io/runnel/service/internal/textprep"
+	"github.com/runnel-io/runnel/internal/service/lake"
+	"github.com/runnel-io/runnel/internal/service/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
 	"github.com/runnel-io/runnel/service/querysvc/internal/serde"

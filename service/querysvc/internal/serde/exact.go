@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/service/internal/textprep"
+	"github.com/runnel-io/runnel/internal/service/textprep"
 )
 
 // These expressions accept what the crawler takes for a number, and what its type keeps unchanged. DuckDB's

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/service/internal/shardscan"
-	"github.com/runnel-io/runnel/service/internal/testbroker"
+	"github.com/runnel-io/runnel/internal/service/shardscan"
+	"github.com/runnel-io/runnel/internal/service/testbroker"
 )
 
 func TestQueriesUseNoReadQuota(t *testing.T) {

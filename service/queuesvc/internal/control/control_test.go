@@ -13,7 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/tags"
-	"github.com/runnel-io/runnel/service/internal/testbroker"
+	"github.com/runnel-io/runnel/internal/service/testbroker"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/service/testbroker"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 	"github.com/runnel-io/runnel/stream"
 )

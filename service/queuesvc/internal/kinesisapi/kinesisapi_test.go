@@ -19,8 +19,8 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/service/testbroker"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
-	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 )

@@ -11,8 +11,8 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/apitest"
+	"github.com/runnel-io/runnel/internal/service/testbroker"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"

@@ -5,9 +5,9 @@ import (
 	"crypto/rand"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/service/resource"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/internal/jobs"
 )
 
 const (

@@ -18,9 +18,9 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/service/testbroker"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"

@@ -19,8 +19,8 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/envelope"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/service/internal/shardscan"
+	"github.com/runnel-io/runnel/internal/service/shardscan"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"

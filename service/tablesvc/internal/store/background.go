@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/stream"
 )
 

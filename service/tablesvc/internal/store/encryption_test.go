@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/service/testbroker"
 	"github.com/runnel-io/runnel/keyring"
-	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 )
 

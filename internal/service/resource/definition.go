@@ -25,8 +25,8 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/tags"
+	"github.com/runnel-io/runnel/internal/service/kvdoc"
 	"github.com/runnel-io/runnel/kv"
-	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/stream"
 )
 

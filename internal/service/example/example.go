@@ -18,10 +18,10 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/principal"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/internal/service/awscall"
+	"github.com/runnel-io/runnel/internal/service/jobs"
+	"github.com/runnel-io/runnel/internal/service/resource"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/internal/awscall"
-	"github.com/runnel-io/runnel/service/internal/jobs"
-	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -7,9 +7,9 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/service/kvdoc"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/stream"
 )
 

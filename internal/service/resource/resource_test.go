@@ -16,10 +16,10 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/tags"
+	"github.com/runnel-io/runnel/internal/service/kvdoc"
+	"github.com/runnel-io/runnel/internal/service/testbroker"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/internal/kvdoc"
-	"github.com/runnel-io/runnel/service/internal/testbroker"
 	"github.com/runnel-io/runnel/stream"
 )
 

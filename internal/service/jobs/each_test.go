@@ -15,11 +15,11 @@ import (
 
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/service/standin"
 	"github.com/runnel-io/runnel/internal/testkit/simcluster"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/raftlog/simnet"
-	"github.com/runnel-io/runnel/service/internal/standin"
 )
 
 const partition kv.Partition = "job"

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/runnel-io/runnel/service/internal/testbroker"
+	"github.com/runnel-io/runnel/internal/service/testbroker"
 )
 
 func TestAskIsConcurrentAndKeepsTheOrder(t *testing.T) {

@@ -1,21 +1,21 @@
 package example
 
 import (
-	"sync"
 	"encoding/json"
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/service/awscall"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/internal/awscall"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/service/internal/testbroker"
+	"github.com/runnel-io/runnel/internal/service/testbroker"
 	"github.com/runnel-io/runnel/stream"
 )
 

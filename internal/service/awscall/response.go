@@ -7,6 +7,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"net/http"
+	"strings"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 )
@@ -62,9 +63,10 @@ func (r *response) decode(protocol awsapi.Protocol, output any) error {
 		}
 		_ = unmarshal(r.body.Bytes(), &failure) // some errors have no body
 		code := http.StatusText(r.status)
-		//lint:ignore SA1008 the handler keeps AWS's spelling
-		if named := r.header["x-amzn-ErrorType"]; len(named) > 0 {
-			code = named[0]
+		for name, values := range r.header { // Header.Get would miss AWS's spelling
+			if strings.EqualFold(name, "x-amzn-ErrorType") {
+				code = values[0]
+			}
 		}
 		return &awsapi.Error{Code: code, Message: cmp.Or(failure.Message, failure.Error.Message), Status: r.status}
 	}
