@@ -14,7 +14,6 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/crawler"
 	"github.com/runnel-io/runnel/internal/domain/logsink"
-	"github.com/runnel-io/runnel/internal/domain/principal"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/stream"
@@ -86,7 +85,7 @@ func simulate(t *testing.T, test func(ctx context.Context, c *cluster, a, b *tes
 		}
 		d := crawler.Definition{Name: id.Name, Role: "r", DatabaseName: "d"}
 		d.Targets.S3Targets = []crawler.Target{{Path: "s3://b/"}}
-		owner := principal.Principal{AccessKeyID: "K", User: "ann", Source: netip.MustParseAddr("127.0.0.1")}
+		owner := crawler.Owner{AccessKeyID: "K", User: "ann", Source: netip.MustParseAddr("127.0.0.1")}
 		c.ok(c.nodes[0].store.Create(t.Context(), id.Realm, d, owner, map[string]string{"a": "b"}))
 		test(t.Context(), c, c.nodes[0], c.nodes[1])
 	})
@@ -155,7 +154,7 @@ func TestStopFromAnotherNode(t *testing.T) {
 		c.after(3*time.Minute+jobs.PollInterval/2, "1 RUNNING")
 		c.rejected(b.store.Start(ctx, id), "is running")
 		c.rejected(b.store.Delete(ctx, id), "is running")
-		c.rejected(b.store.Update(ctx, id, principal.Principal{}, func(*crawler.Definition) error { return nil }), "is running")
+		c.rejected(b.store.Update(ctx, id, crawler.Owner{}, func(*crawler.Definition) error { return nil }), "is running")
 		c.ok(b.store.Stop(ctx, id))
 		c.rejected(b.store.Stop(ctx, id), "already stopping")
 		crawl := c.after(2*time.Second, "1 STOPPED").Crawls[0]

@@ -27,7 +27,7 @@ type Service struct{ runner *runner }
 // New returns the service, and makes it the runner of the catalog's crawlers.
 func New(env *service.Env, catalog *catalogsvc.Service, buckets *bucketsvc.Service, guard *auth.Guard) *Service {
 	return &Service{newRunner(catalog.Crawlers, env.Logger, env.Logs, func(ctx context.Context, c *crawler.Crawler) (crawler.Result, error) {
-		caller := c.Owner.Caller(c.ID().Realm).AsOwner()
+		caller := principal.Principal(c.Owner).Caller(c.ID().Realm).AsOwner()
 		authorize := func(action, resource string) error {
 			err := guard.Authorize(&caller, action, resource)
 			if principal.IsKeyError(err) {

@@ -115,11 +115,11 @@ func (s service) createCrawler(ctx context.Context, r *awsapi.Request, id crawle
 	if err := takeAll(r.Struct, &in); err != nil {
 		return err
 	}
-	return s.crawlers.Create(ctx, id.Realm, in.Definition, principal.Of(&r.Caller), in.Tags)
+	return s.crawlers.Create(ctx, id.Realm, in.Definition, crawler.Owner(principal.Of(&r.Caller)), in.Tags)
 }
 
 func (s service) updateCrawler(ctx context.Context, r *awsapi.Request, id crawler.ID) error {
-	return s.crawlers.Update(ctx, id, principal.Of(&r.Caller), func(d *crawler.Definition) error {
+	return s.crawlers.Update(ctx, id, crawler.Owner(principal.Of(&r.Caller)), func(d *crawler.Definition) error {
 		if r.Has("Targets") {
 			d.Targets.S3Targets = nil // decoding would merge the new targets into the old
 		}

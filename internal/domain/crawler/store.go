@@ -34,7 +34,7 @@ func (id ID) ARN() string {
 func (id ID) document() string { return prefix + id.Account + "/" + id.Region + "/" + id.Name }
 
 // Owner is the caller whose rights a crawler has: the last to have created or updated it.
-type Owner struct{ principal.Principal }
+type Owner principal.Principal
 
 // MarshalJSON spells the members as the crawler's format does. Decoding ignores their case.
 func (o Owner) MarshalJSON() ([]byte, error) {
@@ -42,7 +42,7 @@ func (o Owner) MarshalJSON() ([]byte, error) {
 		AccessKeyID, User string
 		Source            netip.Addr
 		Secure            bool
-	}(o.Principal))
+	}(o))
 }
 
 // Crawler is a stored crawler.
@@ -166,7 +166,7 @@ func (s *Store) write(ctx context.Context, id ID, version uint32, value []byte) 
 }
 
 // Create stores a new crawler.
-func (s *Store) Create(ctx context.Context, of stream.Realm, d Definition, by principal.Principal, tags map[string]string) error {
+func (s *Store) Create(ctx context.Context, of stream.Realm, d Definition, by Owner, tags map[string]string) error {
 	c := &Crawler{Format: format, Account: of.Account, Region: of.Region, CreatedMs: s.Now().UnixMilli()}
 	if err := cmp.Or(s.define(c, d, by), c.tag(tags, nil)); err != nil {
 		return err
@@ -185,7 +185,7 @@ func (s *Store) Create(ctx context.Context, of stream.Realm, d Definition, by pr
 	return err
 }
 
-func (s *Store) define(c *Crawler, d Definition, by principal.Principal) error {
+func (s *Store) define(c *Crawler, d Definition, by Owner) error {
 	if err := d.complete(); err != nil {
 		return err
 	}
@@ -193,15 +193,15 @@ func (s *Store) define(c *Crawler, d Definition, by principal.Principal) error {
 		return err
 	}
 	if !s.Strict {
-		by = principal.Principal{}
+		by = Owner{}
 	}
-	c.Definition, c.Owner, c.Version, c.UpdatedMs = d, Owner{by}, c.Version+1, s.Now().UnixMilli()
+	c.Definition, c.Owner, c.Version, c.UpdatedMs = d, by, c.Version+1, s.Now().UnixMilli()
 	return nil
 }
 
 // Update edits the definition of an idle crawler. The caller becomes its owner, so that nobody can point
 // another user's rights at other data.
-func (s *Store) Update(ctx context.Context, id ID, by principal.Principal, edit func(*Definition) error) error {
+func (s *Store) Update(ctx context.Context, id ID, by Owner, edit func(*Definition) error) error {
 	return s.change(ctx, id, func(c *Crawler) error {
 		d := c.Definition
 		if err := cmp.Or(c.checkIdle(), edit(&d)); err != nil {
