@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -90,11 +91,7 @@ var escape = strings.NewReplacer("%", "%25", "/", "%2F")
 // place is the name of a document. That of what holds others, with a slash behind it, is
 // where the names of these begin.
 func place(kind string, of stream.Realm, names ...string) string {
-	lower := make([]string, len(names))
-	for i, name := range names {
-		lower[i] = strings.ToLower(name)
-	}
-	return exactly(kind, of, lower...)
+	return exactly(kind, of, lists.Map(names, strings.ToLower)...)
 }
 
 // exactly is place for names whose case counts.

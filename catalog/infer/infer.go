@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 // Bounds of what is remembered. What has more members than these is a map whose keys are
@@ -103,11 +104,7 @@ func (s *Schema) next(d *json.Decoder) error {
 // Columns are the proposal, in the order in which they were seen. Their names are in lower
 // case, as Hive has them.
 func (s *Schema) Columns() []catalog.Column {
-	var columns []catalog.Column
-	for _, m := range s.root.members {
-		columns = append(columns, catalog.Column{Name: m.name, Type: m.value.String()})
-	}
-	return columns
+	return lists.Map(s.root.members, func(m member) catalog.Column { return catalog.Column{Name: m.name, Type: m.value.String()} })
 }
 
 // Fields is Columns for a caller that combines several schemas, and so must not guess yet: a value that
@@ -120,11 +117,8 @@ var hiveKinds = [...]hive.Kind{
 	text: hive.String, list: hive.Array, object: hive.Struct, mapping: hive.Map,
 }
 
-func (v *value) fields() (all []hive.Field) {
-	for _, m := range v.members {
-		all = append(all, hive.Field{Name: m.name, Type: m.value.hiveType()})
-	}
-	return all
+func (v *value) fields() []hive.Field {
+	return lists.Map(v.members, func(m member) hive.Field { return hive.Field{Name: m.name, Type: m.value.hiveType()} })
 }
 
 func (v *value) hiveType() *hive.Type {
@@ -154,10 +148,7 @@ func (v *value) String() string {
 		if len(v.members) == 0 {
 			return "map<string,string>"
 		}
-		parts := make([]string, len(v.members))
-		for i, m := range v.members {
-			parts[i] = m.name + ":" + m.value.String()
-		}
+		parts := lists.Map(v.members, func(m member) string { return m.name + ":" + m.value.String() })
 		return "struct<" + strings.Join(parts, ",") + ">"
 	}
 	return names[v.kind]

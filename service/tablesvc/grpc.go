@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service"
@@ -189,11 +190,10 @@ func addSettings(ctx context.Context, session *store.Session, t *store.Table, re
 	return err
 }
 
-func keyMessage(schema store.Schema) (key []*runnelv1.KeyAttribute) {
-	for _, a := range schema.Attributes() {
-		key = append(key, &runnelv1.KeyAttribute{Name: a.Name, Type: a.Type})
-	}
-	return key
+func keyMessage(schema store.Schema) []*runnelv1.KeyAttribute {
+	return lists.Map(schema.Attributes(), func(a store.Attribute) *runnelv1.KeyAttribute {
+		return &runnelv1.KeyAttribute{Name: a.Name, Type: a.Type}
+	})
 }
 
 func (s *tableServer) ScanTable(ctx context.Context, req *runnelv1.ScanTableRequest) (*runnelv1.ScanTableResponse, error) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/tags"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -25,11 +26,8 @@ func (l Labels) Tags(ctx context.Context) ([]broker.Tag, error) {
 	if err != nil {
 		return nil, err
 	}
-	var tags []broker.Tag
-	for _, key := range slices.Sorted(maps.Keys(q.Tags)) {
-		tags = append(tags, broker.Tag{Key: key, Value: q.Tags[key]})
-	}
-	return tags, nil
+	keys := slices.Sorted(maps.Keys(q.Tags))
+	return lists.Map(keys, func(key string) broker.Tag { return broker.Tag{Key: key, Value: q.Tags[key]} }), nil
 }
 
 // ChangeTags removes tags and then sets others.

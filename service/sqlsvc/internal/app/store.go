@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/resource"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
@@ -56,11 +57,8 @@ func (s *Store) List(ctx context.Context, of stream.Realm, after string, limit i
 	return summaries(found), next != "", err
 }
 
-func summaries(of []*Application) (all []Summary) {
-	for _, a := range of {
-		all = append(all, a.Summary)
-	}
-	return all
+func summaries(of []*Application) []Summary {
+	return lists.Map(of, func(a *Application) Summary { return a.Summary })
 }
 
 // Create assigns an ID to a new application and stores it.

@@ -9,6 +9,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
@@ -164,9 +165,6 @@ func dataOf(records []source.Record) (data [][]byte) {
 }
 
 // shown returns copies, so that a response does not keep the source's blocks in memory.
-func shown(records [][]byte) (cut [][]byte) {
-	for _, r := range records[:min(len(records), shownRecords)] {
-		cut = append(cut, bytes.Clone(r[:min(len(r), shownRecordBytes)]))
-	}
-	return cut
+func shown(records [][]byte) [][]byte {
+	return lists.Map(records[:min(len(records), shownRecords)], func(r []byte) []byte { return bytes.Clone(r[:min(len(r), shownRecordBytes)]) })
 }

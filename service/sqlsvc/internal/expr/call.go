@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
@@ -106,10 +107,7 @@ func Call(name string, args ...*Expr) (*Expr, error) {
 	case !errors.Is(err, errArguments):
 		return nil, fmt.Errorf("%s: %w", name, plain(err))
 	}
-	types := make([]string, len(args))
-	for i, arg := range args {
-		types[i] = arg.Type.String()
-	}
+	types := lists.Map(args, func(arg *Expr) string { return arg.Type.String() })
 	if f.usage == "" {
 		return nil, fmt.Errorf("cannot apply %s to %s", name, strings.Join(types, " and "))
 	}

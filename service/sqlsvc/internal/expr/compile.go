@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/regex"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
@@ -32,13 +33,7 @@ func (env *environment) countCut(place string) {
 
 func (env *environment) compile(e *Expr) Func { return env.metered(e, e.emit(env, e)) }
 
-func (env *environment) compileAll(list []*Expr) []Func {
-	funcs := make([]Func, len(list))
-	for i, e := range list {
-		funcs[i] = env.compile(e)
-	}
-	return funcs
-}
+func (env *environment) compileAll(list []*Expr) []Func { return lists.Map(list, env.compile) }
 
 // passThrough emits a node that returns its argument.
 func passThrough(env *environment, e *Expr) Func { return env.compile(e.Args[0]) }

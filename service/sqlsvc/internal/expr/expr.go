@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/cast"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
@@ -117,10 +118,7 @@ func Rewrite(e *Expr, replace func(*Expr) *Expr) *Expr {
 	if replacement := replace(e); replacement != nil {
 		return replacement
 	}
-	args := make([]*Expr, len(e.Args))
-	for i, arg := range e.Args {
-		args[i] = Rewrite(arg, replace)
-	}
+	args := lists.Map(e.Args, func(arg *Expr) *Expr { return Rewrite(arg, replace) })
 	if slices.Equal(args, e.Args) {
 		return e
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/cast"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/decimal"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
@@ -53,10 +54,7 @@ func orderOf(s, t value.Type) order {
 }
 
 func recordOrder(fields []value.Column) order {
-	orders := make([]order, len(fields))
-	for i, field := range fields {
-		orders[i] = Comparator(field.Type)
-	}
+	orders := lists.Map(fields, func(field value.Column) order { return Comparator(field.Type) })
 	return func(a, b value.Value) int {
 		for i, compare := range orders {
 			if c := compare(a.Fields()[i], b.Fields()[i]); c != 0 {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/cast"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/datefmt"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/regex"
@@ -91,11 +92,7 @@ const (
 
 // constants returns the values of args, with NULL for each that is not a constant.
 func constants(args []*Expr) []value.Value {
-	values := make([]value.Value, len(args))
-	for i, arg := range args {
-		values[i] = arg.Value
-	}
-	return values
+	return lists.Map(args, func(arg *Expr) value.Value { return arg.Value })
 }
 
 type regexCompiler = func(pattern, escape string) (*regex.Regexp, error)

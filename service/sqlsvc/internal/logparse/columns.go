@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/cast"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/datefmt"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
@@ -121,11 +122,8 @@ func numberOr(digits string, otherwise int) int {
 
 // Type returns the type of the record. Its fields are nullable, because the record may be NULL.
 func (columns Columns) Type() value.Type {
-	t := value.Type{Kind: value.Record}
-	for _, c := range columns {
-		t.Fields = append(t.Fields, value.Column{Name: c.Name, Type: c.Type})
-	}
-	return t
+	fields := lists.Map(columns, func(c column) value.Column { return value.Column{Name: c.Name, Type: c.Type} })
+	return value.Type{Kind: value.Record, Fields: fields}
 }
 
 // Convert returns the value of column i. It is NULL if the line has no such field, or if the field is

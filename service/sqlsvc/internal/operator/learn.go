@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/learn"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/plan"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/state"
@@ -28,9 +29,7 @@ func newForest(in port, n *plan.Forest) port {
 	config := learn.ForestConfig{
 		Trees: n.Trees, SampleSize: n.SampleSize, TimeDecay: n.TimeDecay, Shingle: n.ShingleSize,
 		Explain: n.Explain, Directionality: n.Directionality,
-	}
-	for _, feature := range n.Features {
-		config.Columns = append(config.Columns, feature.Name)
+		Columns: lists.Map(n.Features, func(f plan.Feature) string { return f.Name }),
 	}
 	l := &learner[*learn.Forest]{
 		features: n.Features,

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/expr"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/plan"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
@@ -64,10 +65,7 @@ func (p *project) push(row *value.Row) {
 }
 
 func (p *pump) newUnion(n *plan.Union) (out port) {
-	var branches []port
-	for _, branch := range n.Branches {
-		branches = append(branches, p.build(branch))
-	}
+	branches := lists.Map(n.Branches, p.build)
 	var emit sink
 	for _, out = range p.align(branches...) {
 		*out.sink = func(row *value.Row) { emit(row) }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/expr"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
@@ -73,10 +74,7 @@ func describe(n Node) string {
 }
 
 func list[T fmt.Stringer](label string, items []T) string {
-	texts := make([]string, len(items))
-	for i, item := range items {
-		texts[i] = item.String()
-	}
+	texts := lists.Map(items, T.String)
 	return flag(len(items) > 0, label+"["+strings.Join(texts, ", ")+"]")
 }
 
@@ -95,10 +93,7 @@ func flag(set bool, text string) string {
 }
 
 func describeColumns(columns []value.Column) string {
-	texts := make([]string, len(columns))
-	for i, c := range columns {
-		texts[i] = fmt.Sprintf("%q %s", c.Name, c.Type)
-	}
+	texts := lists.Map(columns, func(c value.Column) string { return fmt.Sprintf("%q %s", c.Name, c.Type) })
 	return " (" + strings.Join(texts, ", ") + ")"
 }
 

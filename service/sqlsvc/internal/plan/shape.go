@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/expr"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
@@ -69,19 +70,11 @@ func (n *Forest) Types() []value.Type {
 }
 
 func columnTypes(columns []value.Column) []value.Type {
-	types := make([]value.Type, len(columns))
-	for i, c := range columns {
-		types[i] = c.Type
-	}
-	return types
+	return lists.Map(columns, func(c value.Column) value.Type { return c.Type })
 }
 
 func exprTypes(exprs []*expr.Expr) []value.Type {
-	types := make([]value.Type, len(exprs))
-	for i, e := range exprs {
-		types[i] = e.Type
-	}
-	return types
+	return lists.Map(exprs, func(e *expr.Expr) value.Type { return e.Type })
 }
 
 func withCalls(types []value.Type, calls []Call) []value.Type {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/syntax"
@@ -160,11 +161,8 @@ func SourceName(d *app.Definition) (syntax.Name, error) {
 	return names[0], nil
 }
 
-func (c *Code) names() (names []string) {
-	for _, s := range c.Streams() {
-		names = append(names, s.Name)
-	}
-	return names
+func (c *Code) names() []string {
+	return lists.Map(c.Streams(), func(s engine.Stream) string { return s.Name })
 }
 
 // Find returns the named streams in order, each once. It ignores case if no name matches exactly.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -102,17 +103,14 @@ func (s *Server) activity(ctx context.Context, of app.Summary) *runnelv1.Applica
 	if err != nil {
 		return nil
 	}
-	m := &runnelv1.ApplicationActivity{
+	return &runnelv1.ApplicationActivity{
 		Node: a.Node, InputRecordsPerSecond: a.Rates.InputRecords, OutputRowsPerSecond: a.Rates.OutputRows, ErrorRowsPerSecond: a.Rates.ErrorRows,
 		Progress: withLosses(&runnelv1.SqlProgress{
 			InputRecords: uint64(a.InputRecords), InputBytes: uint64(a.InputBytes), OutputRows: uint64(a.OutputRows), ErrorRows: uint64(a.ErrorRows),
 			LagMs: a.BehindMs, StateBytes: a.StateBytes,
 		}, a.Losses),
+		Problems: lists.Map(a.Problems, validText),
 	}
-	for _, problem := range a.Problems {
-		m.Problems = append(m.Problems, validText(problem))
-	}
-	return m
 }
 
 // with calls handle with the request's application, and converts its error to a status.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
@@ -79,7 +80,7 @@ func formatOf(f runnelv1.SqlFormat) format.Kind {
 
 func schemaOf(m *runnelv1.SqlSchema) format.Schema {
 	s := format.Schema{Format: formatOf(m.GetFormat()), RowPath: m.GetRowPath(), RowDelimiter: m.GetRowDelimiter(), ColumnDelimiter: m.GetColumnDelimiter()}
-	s.Columns, s.Optional = schemaColumnsOf(m.GetColumns()), schemaColumnsOf(m.GetOptionalColumns())
+	s.Columns, s.Optional = lists.Map(m.GetColumns(), schemaColumnOf), lists.Map(m.GetOptionalColumns(), schemaColumnOf)
 	for i, c := range s.Columns { // a client that does not know optional columns sets the type of one by adding it
 		if c.Mapping == "" {
 			s.Columns[i].Mapping = s.TakeOptional(c.Name).Mapping
@@ -89,11 +90,8 @@ func schemaOf(m *runnelv1.SqlSchema) format.Schema {
 	return s
 }
 
-func schemaColumnsOf(all []*runnelv1.SqlColumn) (columns []format.Column) {
-	for _, c := range all {
-		columns = append(columns, format.Column{Name: c.GetName(), Type: c.GetType(), Mapping: c.GetMapping(), Inferred: c.GetInferred()})
-	}
-	return columns
+func schemaColumnOf(c *runnelv1.SqlColumn) format.Column {
+	return format.Column{Name: c.GetName(), Type: c.GetType(), Mapping: c.GetMapping(), Inferred: c.GetInferred()}
 }
 
 func fromOf(m *runnelv1.SqlPosition, byDefault app.Position) (control.From, error) {
@@ -173,16 +171,13 @@ func formatMessage(k format.Kind) runnelv1.SqlFormat {
 
 func schemaMessage(s format.Schema) *runnelv1.SqlSchema {
 	m := &runnelv1.SqlSchema{Format: formatMessage(s.Format), RowPath: s.RowPath, RowDelimiter: s.RowDelimiter, ColumnDelimiter: s.ColumnDelimiter}
-	m.Columns, m.OptionalColumns = schemaColumnMessages(s.Columns), schemaColumnMessages(s.Optional)
+	m.Columns, m.OptionalColumns = lists.Map(s.Columns, schemaColumnMessage), lists.Map(s.Optional, schemaColumnMessage)
 	m.Header, m.MinFields, m.MaxFields = s.Header, uint32(s.MinFields), uint32(s.MaxFields)
 	return m
 }
 
-func schemaColumnMessages(columns []format.Column) (all []*runnelv1.SqlColumn) {
-	for _, c := range columns {
-		all = append(all, &runnelv1.SqlColumn{Name: c.Name, Type: c.Type, Mapping: c.Mapping, Inferred: c.Inferred})
-	}
-	return all
+func schemaColumnMessage(c format.Column) *runnelv1.SqlColumn {
+	return &runnelv1.SqlColumn{Name: c.Name, Type: c.Type, Mapping: c.Mapping, Inferred: c.Inferred}
 }
 
 // withLosses adds losses to a message and returns it.
@@ -190,17 +185,12 @@ func withLosses(m *runnelv1.SqlProgress, l value.Losses) *runnelv1.SqlProgress {
 	for _, place := range slices.Sorted(maps.Keys(l.Cuts)) {
 		m.Cuts = append(m.Cuts, &runnelv1.SqlCut{Place: validText(place), Values: uint64(l.Cuts[place])})
 	}
-	for _, path := range l.Ignored {
-		m.IgnoredMembers = append(m.IgnoredMembers, validText(path))
-	}
+	m.IgnoredMembers = lists.Map(l.Ignored, validText)
 	return m
 }
 
-func columnMessages(columns []value.Column) (all []*runnelv1.SqlColumn) {
-	for _, c := range columns {
-		all = append(all, &runnelv1.SqlColumn{Name: c.Name, Type: c.Type.String()})
-	}
-	return all
+func columnMessage(c value.Column) *runnelv1.SqlColumn {
+	return &runnelv1.SqlColumn{Name: c.Name, Type: c.Type.String()}
 }
 
 func streamMessages(streams []engine.Stream, inputs []string) (all []*runnelv1.SqlStream) {
@@ -211,7 +201,7 @@ func streamMessages(streams []engine.Stream, inputs []string) (all []*runnelv1.S
 		} else if slices.Contains(inputs, s.Name) {
 			kind = runnelv1.SqlStream_KIND_INPUT
 		}
-		all = append(all, &runnelv1.SqlStream{Name: s.Name, Kind: kind, Columns: columnMessages(s.Columns)})
+		all = append(all, &runnelv1.SqlStream{Name: s.Name, Kind: kind, Columns: lists.Map(s.Columns, columnMessage)})
 	}
 	return all
 }

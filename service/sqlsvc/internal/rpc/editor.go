@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -62,11 +63,8 @@ func (s *Server) DiscoverInputSchema(ctx context.Context, req *runnelv1.Discover
 	return resp, nil
 }
 
-func excerpts(records [][]byte) (first [][]byte) {
-	for _, r := range records[:min(len(records), sampleRecords)] {
-		first = append(first, r[:min(len(r), sampleRecordBytes)])
-	}
-	return first
+func excerpts(records [][]byte) [][]byte {
+	return lists.Map(records[:min(len(records), sampleRecords)], func(r []byte) []byte { return r[:min(len(r), sampleRecordBytes)] })
 }
 
 func (s *Server) ValidateSql(ctx context.Context, req *runnelv1.ValidateSqlRequest) (*runnelv1.ValidateSqlResponse, error) {
@@ -93,10 +91,7 @@ func (s *Server) check(ctx context.Context, d *app.Definition, how preview.Compi
 	code, err := s.Previews.Compile(ctx, d, how)
 	if diagnostic := diagnosticOf(err); diagnostic != nil {
 		catalog, err := d.Catalog()
-		var inputs []engine.Stream
-		for _, name := range catalog.Inputs {
-			inputs = append(inputs, engine.Stream{Name: name, Columns: catalog.Columns})
-		}
+		inputs := lists.Map(catalog.Inputs, func(name string) engine.Stream { return engine.Stream{Name: name, Columns: catalog.Columns} })
 		return &runnelv1.ValidateSqlResponse{Errors: []*runnelv1.SqlDiagnostic{diagnostic}, Streams: streamMessages(inputs, catalog.Inputs)}, err
 	}
 	if err != nil {
@@ -128,7 +123,7 @@ func warnings(d *app.Definition, code *preview.Code) (all []string) {
 func (*Server) GetSqlVocabulary(context.Context, *runnelv1.GetSqlVocabularyRequest) (*runnelv1.GetSqlVocabularyResponse, error) {
 	rowtime := value.Column{Name: "ROWTIME", Type: value.Type{Kind: value.Timestamp}}
 	resp := &runnelv1.GetSqlVocabularyResponse{
-		Keywords: syntax.Keywords(), Functions: check.Functions(), HiddenColumns: columnMessages(append([]value.Column{rowtime}, value.SourceColumns...)),
+		Keywords: syntax.Keywords(), Functions: check.Functions(), HiddenColumns: lists.Map(append([]value.Column{rowtime}, value.SourceColumns...), columnMessage),
 	}
 	for kind := value.Boolean; kind <= value.Timestamp; kind++ {
 		resp.Types = append(resp.Types, kind.String())

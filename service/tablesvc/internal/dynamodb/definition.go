@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 )
@@ -109,10 +110,7 @@ func (d definitions) find(name string) (store.Attribute, bool) {
 }
 
 func (d definitions) String() string {
-	names := make([]string, len(d))
-	for i, a := range d {
-		names[i] = a.Name
-	}
+	names := lists.Map(d, func(a store.Attribute) string { return a.Name })
 	return "[" + strings.Join(names, ", ") + "]"
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/expr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
@@ -192,10 +193,7 @@ func reasonsOf(writes []*store.Write, inputs []shape.Struct) []reason {
 }
 
 func canceled(reasons []reason) error {
-	codes := make([]string, len(reasons))
-	for i, r := range reasons {
-		codes[i] = r.code
-	}
+	codes := lists.Map(reasons, func(r reason) string { return r.code })
 	return (&awsapi.Error{Code: codeCanceled}).With(func(o shape.Out) {
 		o.Text("Message", "Transaction cancelled, please refer cancellation reasons for specific reasons ["+strings.Join(codes, ", ")+"]")
 		shapes.WriteList(o, "CancellationReasons", reasons, func(o shape.Out, r reason) {

@@ -3,6 +3,7 @@ package expr
 import (
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 )
 
@@ -73,11 +74,8 @@ func newKeyTerm(op operator, args []*node) (keyTerm, error) {
 	case len(args[0].path) > 1:
 		return keyTerm{}, attr.Invalidf("Invalid KeyConditionExpression: KeyConditionExpressions cannot have conditions on nested attributes")
 	}
-	term := keyTerm{name: args[0].path[0].name, op: op}
-	for _, arg := range args[1:] {
-		term.values = append(term.values, arg.value)
-	}
-	return term, nil
+	values := lists.Map(args[1:], func(arg *node) attr.Value { return arg.value })
+	return keyTerm{name: args[0].path[0].name, op: op, values: values}, nil
 }
 
 func (k *KeyCondition) term(name string) *keyTerm {

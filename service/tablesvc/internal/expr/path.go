@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 )
 
@@ -47,10 +48,7 @@ func (p path) get(item *document) attr.Value {
 
 // String formats the path as DynamoDB's errors do: [a, b, [0]].
 func (p path) String() string {
-	parts := make([]string, len(p))
-	for i, s := range p {
-		parts[i] = cmp.Or(s.name, "["+strconv.Itoa(s.index)+"]")
-	}
+	parts := lists.Map(p, func(s step) string { return cmp.Or(s.name, "["+strconv.Itoa(s.index)+"]") })
 	return "[" + strings.Join(parts, ", ") + "]"
 }
 
@@ -85,11 +83,7 @@ func (t *pathTree) add(p path, action int) (other path, clash string) {
 }
 
 func (t *pathTree) names() []string {
-	names := make([]string, len(t.children))
-	for i, child := range t.children {
-		names[i] = child.name
-	}
-	return names
+	return lists.Map(t.children, func(child *pathTree) string { return child.name })
 }
 
 // eachElement visits the elements of a list, each with the child that selects it or nil. Then it
