@@ -3,6 +3,7 @@ package schema
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -173,9 +174,7 @@ func length(s *jsonschema.Schema, known map[*jsonschema.Schema]int) int {
 func ofSameValue(s *jsonschema.Schema) []*jsonschema.Schema {
 	all := []*jsonschema.Schema{s.Ref, s.Not, s.If, s.Then, s.Else}
 	all = append(append(append(all, s.AllOf...), s.AnyOf...), s.OneOf...)
-	for _, one := range s.DependentSchemas {
-		all = append(all, one)
-	}
+	all = slices.AppendSeq(all, maps.Values(s.DependentSchemas))
 	for _, one := range s.Dependencies {
 		if one, ok := one.(*jsonschema.Schema); ok {
 			all = append(all, one)

@@ -30,27 +30,14 @@ func registerMetrics(r prometheus.Registerer, tables *store.Store) error {
 func destinationMetrics(tables *store.Store) prometheus.Collector {
 	type status = store.CaptureStatus
 	labels := []string{"table", "stream"}
-	flag := func(set bool) float64 {
-		if set {
-			return 1
-		}
-		return 0
-	}
-	return &metric.Collector[status]{
-		Metrics: []metric.Scraped[status]{
-			metric.Gauge("runnel_table_destination_backlog_records", "Change records of all tables that wait for the stream.", labels,
-				func(s status) float64 { return float64(s.Backlog.Events) }),
-			metric.Gauge("runnel_table_destination_backlog_bytes", "Size of the waiting change records. Writes are rejected at 256 MiB.", labels,
-				func(s status) float64 { return float64(s.Backlog.Bytes) }),
-			metric.Gauge("runnel_table_destination_failing", "1 if the stream is missing or rejects records.", labels,
-				func(s status) float64 { return flag(s.Missing || s.Backlog.Problem != "") }),
-			metric.Gauge("runnel_table_destination_recreated", "1 if the stream was recreated after the destination was enabled.", labels,
-				func(s status) float64 { return flag(s.Recreated) }),
-		},
-		Items: func(yield func(status, ...string)) {
-			for _, s := range tables.Captures() {
-				yield(s, s.Table, s.Stream)
-			}
-		},
-	}
+	return metric.OfEach(tables.Captures, func(s status) []string { return []string{s.Table, s.Stream} },
+		metric.Gauge("runnel_table_destination_backlog_records", "Change records of all tables that wait for the stream.", labels,
+			func(s status) float64 { return float64(s.Backlog.Events) }),
+		metric.Gauge("runnel_table_destination_backlog_bytes", "Size of the waiting change records. Writes are rejected at 256 MiB.", labels,
+			func(s status) float64 { return float64(s.Backlog.Bytes) }),
+		metric.Gauge("runnel_table_destination_failing", "1 if the stream is missing or rejects records.", labels,
+			func(s status) float64 { return metric.Bool(s.Missing || s.Backlog.Problem != "") }),
+		metric.Gauge("runnel_table_destination_recreated", "1 if the stream was recreated after the destination was enabled.", labels,
+			func(s status) float64 { return metric.Bool(s.Recreated) }),
+	)
 }

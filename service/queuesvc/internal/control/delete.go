@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -55,9 +56,7 @@ func (m *Manager) completeDeletions(ctx context.Context) {
 			}
 			continue
 		}
-		select {
-		case <-time.After(removalInterval): // Delete usually finishes in the meantime
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, removalInterval) { // Delete usually finishes in the meantime
 			return
 		}
 		if deleting, _ := m.deleting(); m.Records.Owner.OwnsMetadata() {

@@ -49,7 +49,7 @@ func (a api) specOf(r *awsapi.Request) (spec control.Spec, err error) {
 	if r.Len("StreamConfigurationList") != 1 {
 		return spec, awsapi.Validation("StreamConfigurationList must contain exactly one entry.")
 	}
-	spec = control.Spec{Ref: newQueueOf(r), Tags: map[string]string{}}
+	spec = control.Spec{Ref: newQueueOf(r), Tags: shapes.TextMap(r.Get("Tags"))}
 	for _, source := range r.List("StreamConfigurationList") {
 		if spec.Stream, err = a.streamOf(r, source.Text("StreamARN")); err != nil {
 			return spec, err
@@ -59,9 +59,6 @@ func (a api) specOf(r *awsapi.Request) (spec control.Spec, err error) {
 		if start.Has("Timestamp") != (spec.Start == control.AtTimestamp) {
 			return spec, awsapi.Validation("StartingPosition.Timestamp is required if Type is AT_TIMESTAMP, and not allowed otherwise.")
 		}
-	}
-	for tags := r.Get("Tags").Items; len(tags) >= 2; tags = tags[2:] {
-		spec.Tags[string(tags[0].Bytes)] = string(tags[1].Bytes)
 	}
 	spec.Settings, err = settingsOf(r.Inner("QueueAttributes"))
 	return spec, err

@@ -16,10 +16,7 @@ const expiredInterval = 2 * time.Second
 // pushExpired sends each report of the queue's dispatcher once, until ctx ends.
 func (c *session) pushExpired(ctx context.Context) error {
 	var sent map[dispatch.Expired]bool
-	for {
-		if !retry.Sleep(ctx, expiredInterval) {
-			return nil
-		}
+	for retry.Sleep(ctx, expiredInterval) {
 		q, err := c.current(ctx)
 		if err != nil {
 			return err
@@ -42,4 +39,5 @@ func (c *session) pushExpired(ctx context.Context) error {
 			}
 		}
 	}
+	return nil
 }

@@ -4,6 +4,7 @@ package aggregate
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
@@ -42,10 +43,8 @@ func (f Func) String() string { return funcNames[f] }
 
 // Lookup returns the function with the given upper-case name.
 func Lookup(name string) (Func, bool) {
-	for f, known := range funcNames {
-		if name == known {
-			return Func(f), true
-		}
+	if i := slices.Index(funcNames[:], name); i >= 0 {
+		return Func(i), true
 	}
 	f, ok := aliases[name]
 	return f, ok

@@ -141,11 +141,8 @@ func (c *column) coercionError(kind tokenKind, text string) *value.RowError {
 // quote returns the start of a user's text for an error message.
 func quote(text string) string {
 	const maxRunes = 64
-	count := 0
-	for i := range text {
-		if count++; count > maxRunes {
-			return strconv.Quote(text[:i]) + "..."
-		}
+	if short := cast.Prefix(text, maxRunes); len(short) < len(text) {
+		return strconv.Quote(short) + "..."
 	}
 	return strconv.Quote(text)
 }

@@ -16,9 +16,7 @@ func (r *Runner) Started(ctx context.Context) ([]app.Summary, error) {
 		return nil, nil
 	}
 	all, err := r.cfg.Apps.All(ctx)
-	return slices.DeleteFunc(all, func(a app.Summary) bool {
-		return a.Status != app.Starting && a.Status != app.Running && a.Status != app.Updating
-	}), err
+	return slices.DeleteFunc(all, func(a app.Summary) bool { return !a.Status.Active() }), err
 }
 
 // Readers returns the checkpoints of the started applications, except for those that cause the error.

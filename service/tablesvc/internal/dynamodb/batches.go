@@ -122,7 +122,7 @@ func writeBatchReads(o shape.Out, tables []*tableReads) {
 func (t *tableReads) writeUnprocessed(o shape.Out) {
 	o.List("Keys", itemList(t.unprocessed))
 	if name := attributesMember.Name; t.in.Has(name) {
-		o.Texts(name, texts(t.in.Get(name))...)
+		o.Texts(name, shapes.Texts(t.in.Get(name))...)
 	}
 	if name := consistentMember.Name; t.in.Has(name) {
 		o.Bool(name, t.in.Bool(name))

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 )
@@ -92,14 +93,9 @@ func (m *meter) writeOne(o shape.Out) {
 
 // writeList writes the ConsumedCapacity of a batch or transaction.
 func (m *meter) writeList(o shape.Out) {
-	if m == nil {
-		return
+	if m != nil {
+		shapes.WriteList(o, "ConsumedCapacity", m.tables, func(o shape.Out, u *usage) { m.usage(u)(o) })
 	}
-	o.List("ConsumedCapacity", func(o shape.Out) {
-		for _, u := range m.tables {
-			o.Item(m.usage(u))
-		}
-	})
 }
 
 func (m *meter) units(units float64) shape.Reply {

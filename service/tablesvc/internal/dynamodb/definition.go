@@ -144,7 +144,7 @@ func (k indexKind) add(t *store.Table, defined definitions, in shape.Struct) (er
 	projection := in.Inner("Projection")
 	x := &store.Index{
 		Name: in.Text("IndexName"), Local: k.local,
-		Projection: projection.Text("ProjectionType"), Included: texts(projection.Get("NonKeyAttributes")),
+		Projection: projection.Text("ProjectionType"), Included: shapes.Texts(projection.Get("NonKeyAttributes")),
 	}
 	if x.Key, err = defined.schema(in); err != nil {
 		return err

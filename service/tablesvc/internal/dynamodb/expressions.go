@@ -48,10 +48,7 @@ func compile(in shape.Struct) (expr.Compiled, error) {
 		case "KeyConditionExpression":
 			r.KeyCondition = new(string(v.Bytes))
 		case "ExpressionAttributeNames":
-			r.Names = make(map[string]string, len(v.Items)/2)
-			for alias, name := range entries(v) {
-				r.Names[alias] = string(name.Bytes)
-			}
+			r.Names = shapes.TextMap(v)
 		case "ExpressionAttributeValues":
 			r.Values = v.Bytes
 		case "Expected":
@@ -67,7 +64,7 @@ func compile(in shape.Struct) (expr.Compiled, error) {
 		case "AttributeUpdates":
 			r.AttributeUpdates = updatesOf(m.Shape.Element, v)
 		case "AttributesToGet":
-			r.AttributesToGet = texts(v)
+			r.AttributesToGet = shapes.Texts(v)
 		}
 	}
 	return expr.Compile(&r)

@@ -51,18 +51,6 @@ func entries(m shape.Value) iter.Seq2[string, shape.Value] {
 	}
 }
 
-// texts copies a list of strings. It returns nil only if the list is absent.
-func texts(list shape.Value) []string {
-	if !list.Set {
-		return nil
-	}
-	all := make([]string, len(list.Items))
-	for i, v := range list.Items {
-		all[i] = string(v.Bytes)
-	}
-	return all
-}
-
 // only returns the name of the one member that a union has, or "" if it has none or several.
 func only(union shape.Struct) (name string) {
 	for i, m := range union.Shape.Members {

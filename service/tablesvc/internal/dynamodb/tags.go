@@ -58,7 +58,7 @@ func (s service) untagResource() awsapi.Operation {
 		Errors: []string{awsapi.CodeResourceNotFound}, Resource: tableResource,
 		Handle: s.handle(func(ctx context.Context, c call) (shape.Reply, error) {
 			_, err := c.alter(ctx, func(t *store.Table) error {
-				for _, key := range texts(c.Get("TagKeys")) {
+				for _, key := range shapes.Texts(c.Get("TagKeys")) {
 					delete(t.Tags, key)
 				}
 				return nil

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/internal/lib/lists"
+	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"
 )
 
@@ -172,10 +173,4 @@ func (r KeyRange) Bounds(prefix []byte) (start, end []byte) {
 }
 
 // prefixEnd returns the smallest key above all keys with the prefix, which has a byte below 0xff.
-func prefixEnd(prefix []byte) []byte {
-	last := len(prefix) - 1
-	for prefix[last] == 0xff {
-		last--
-	}
-	return append(prefix[:last:last], prefix[last]+1)
-}
+func prefixEnd(prefix []byte) []byte { return kv.Prefix(prefix).End }
