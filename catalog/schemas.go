@@ -258,17 +258,12 @@ func (c *Catalog) withdraw(ctx context.Context, of stream.Realm, d *Definition, 
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return reason
+	return cmp.Or(err, reason)
 }
 
 func (c *Catalog) forget(ctx context.Context, of stream.Realm, id string, reason error) error {
-	if err := c.change(ctx, exactly(definitions, of, id), func(now *content) error { now.Definition = nil; return nil }); err != nil {
-		return err
-	}
-	return reason
+	err := c.change(ctx, exactly(definitions, of, id), func(now *content) error { now.Definition = nil; return nil })
+	return cmp.Or(err, reason)
 }
 
 // idOf makes a UUID of a text that nothing else has.

@@ -116,9 +116,6 @@ func numberError(s string, cause error) error {
 	return value.CoercionError.Errorf("%s is not a number", Quote(s))
 }
 
-// AppendDecimal appends n with all the digits of its scale.
-func AppendDecimal(b []byte, n int64, scale int) []byte { return decimal.Append(b, n, scale) }
-
 // AppendFloat appends a finite number of 32 or 64 bits in Java's notation: 3.0, 0.001, 1.0E-4, 1.0E7.
 func AppendFloat(b []byte, f float64, bitSize int) []byte {
 	if size := math.Abs(f); size < 1e7 && f == math.Trunc(f) {

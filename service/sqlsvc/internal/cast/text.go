@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/decimal"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
@@ -108,7 +109,7 @@ func AppendText(b []byte, v value.Value, t value.Type) []byte {
 	case value.Boolean:
 		return strconv.AppendBool(b, v.Bool())
 	case value.Decimal:
-		return AppendDecimal(b, v.Int(), t.Scale)
+		return decimal.Append(b, v.Int(), t.Scale)
 	case value.Real, value.Double:
 		return AppendFloat(b, v.Float(), BitSize(t.Kind))
 	case value.Char, value.VarChar:

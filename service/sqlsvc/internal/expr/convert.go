@@ -9,15 +9,12 @@ import (
 
 // Cast returns CAST(x AS t).
 func Cast(x *Expr, t value.Type) (*Expr, error) {
-	if t.Kind != value.Decimal {
-		if _, err := cast.Explicit(x.Type, t); err != nil {
-			return nil, err
-		}
-		return convert(x, t)
-	}
 	f, err := cast.Explicit(x.Type, t)
 	if err != nil {
 		return nil, err
+	}
+	if t.Kind != value.Decimal {
+		return convert(x, t)
 	}
 	e := node(t, []*Expr{x}, unary(f))
 	e.variant = "checked"

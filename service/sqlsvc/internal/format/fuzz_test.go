@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/cast"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/decimal"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 )
 
@@ -126,7 +127,7 @@ func TestNumbersConvertLikeStrings(t *testing.T) {
 	for _, typ := range []string{"INT", "BIGINT", "REAL", "DOUBLE", "DECIMAL(18,6)", "DECIMAL(19,19)"} {
 		d := newDecoder(t, schemaOf(JSON, typ))
 		for range 3000 {
-			number := string(cast.AppendDecimal(nil, int64(r.Uint64())>>r.IntN(64), r.IntN(2)*r.IntN(19)))
+			number := string(decimal.Append(nil, int64(r.Uint64())>>r.IntN(64), r.IntN(2)*r.IntN(19)))
 			if got, want := d.summary(`{"a":`+number+`}`), d.summary(`{"a":`+strconv.Quote(number)+`}`); got != want {
 				t.Fatalf("%s as %s: got %s, want %s", number, typ, got, want)
 			}

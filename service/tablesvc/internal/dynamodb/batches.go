@@ -58,7 +58,7 @@ func (s service) batchGetItem() awsapi.Operation {
 					}
 					used.read(refs[i].Table, nil, items[i].Size(), t.in.Bool("ConsistentRead"))
 					if items[i] != nil {
-						t.found = append(t.found, project(t.projection, items[i]))
+						t.found = append(t.found, t.projection.Apply(items[i]))
 					}
 				}
 			}

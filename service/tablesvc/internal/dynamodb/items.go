@@ -38,17 +38,6 @@ func writeListEntry(o shape.Out, key string, elements shape.Reply) {
 	o.EndList()
 }
 
-// project keeps the difference between no item and an item with none of the attributes.
-func project(p *expr.Projection, item attr.Item) attr.Item {
-	if item == nil {
-		return nil
-	}
-	if projected := p.Apply(item); projected != nil {
-		return projected
-	}
-	return attr.Item{}
-}
-
 // parseItemRequest returns the item or key in a member, and the structure's expressions.
 func parseItemRequest(in shape.Struct, member string) (attr.Item, expr.Compiled, error) {
 	item, err := attr.ParseItem(in.Get(member).Bytes)
@@ -87,7 +76,7 @@ func (s service) getItem() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			item, used := project(compiled.Projection, items[0]), c.meter()
+			item, used := compiled.Projection.Apply(items[0]), c.meter()
 			used.read(t, nil, items[0].Size(), c.Bool("ConsistentRead"))
 			return func(o shape.Out) {
 				writeItem(o, "Item", item)

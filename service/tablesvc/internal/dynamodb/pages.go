@@ -116,7 +116,7 @@ func (c call) page(ctx context.Context, compiled expr.Compiled, q store.Query) (
 		if selected == selectProjected && q.Index.Local {
 			item = q.Table.Project(q.Index, item)
 		}
-		page.Items[i] = project(compiled.Projection, item)
+		page.Items[i] = compiled.Projection.Apply(item)
 	}
 	used := c.meter()
 	used.read(q.Table, q.Index, page.ExaminedBytes, c.Bool("ConsistentRead"))

@@ -65,7 +65,7 @@ func (s service) transactGetItems() awsapi.Operation {
 			used, size := c.transactionMeter("ReadCapacityUnits"), 0
 			for i, item := range items {
 				used.read(refs[i].Table, nil, item.Size(), true)
-				items[i], size = project(projections[i], item), size+item.Size()
+				items[i], size = projections[i].Apply(item), size+item.Size()
 			}
 			if len(items) < len(refs) || size > store.MaxTransactionBytes {
 				return nil, awsapi.Validation("Transaction payload size cannot exceed 4MB")
