@@ -5,10 +5,7 @@
 package learn
 
 import (
-	"cmp"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"math"
 	"strconv"
 )
@@ -18,31 +15,6 @@ type ForestConfig struct {
 	Columns                               []string // names of the numeric columns
 	Trees, SampleSize, TimeDecay, Shingle int      // SQL's defaults are 100, 256, 100,000 and 1
 	Explain, Directionality               bool
-}
-
-// Validate returns an error if an argument is out of range.
-func (c ForestConfig) Validate() error {
-	return cmp.Or(
-		checkColumns(len(c.Columns), 30),
-		checkRange("numberOfTrees", c.Trees, 1, 1000),
-		checkRange("subSampleSize", c.SampleSize, 10, 1000),
-		checkRange("timeDecay", c.TimeDecay, c.SampleSize, math.MaxInt32),
-		checkRange("shingleSize", c.Shingle, 1, 30),
-	)
-}
-
-func checkColumns(n, most int) error {
-	if n == 0 {
-		return errors.New("the cursor has no integer, REAL or DOUBLE column; cast DECIMAL columns to DOUBLE")
-	}
-	return checkRange("the number of numeric columns", n, 1, most)
-}
-
-func checkRange(name string, n, least, most int) error {
-	if n < least || n > most {
-		return fmt.Errorf("%s is %d; it must be between %d and %d", name, n, least, most)
-	}
-	return nil
 }
 
 // Forest scores anomalies with a robust random cut forest. Each tree partitions its own sample of
@@ -59,7 +31,7 @@ type Forest struct {
 	text    []byte
 }
 
-// NewForest returns an empty Forest. The configuration must be valid.
+// NewForest returns an empty Forest. Package check has verified the ranges of the arguments.
 func NewForest(c ForestConfig) *Forest {
 	dimensions := len(c.Columns) * c.Shingle
 	f := &Forest{config: c, shingle: make([]float32, dimensions), trees: make([]tree, c.Trees), scorer: newScorer(dimensions)}

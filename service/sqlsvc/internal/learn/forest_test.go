@@ -134,27 +134,6 @@ func TestExplanationText(t *testing.T) {
 	}
 }
 
-func TestValidate(t *testing.T) {
-	for want, config := range map[string]interface{ Validate() error }{
-		"cast DECIMAL":          forestConfig("", 1, 10, 100, 1),
-		"numeric columns is 31": forestConfig(strings.Repeat("x", 31), 1, 10, 100, 1),
-		"numberOfTrees is 1001": forestConfig("x", 1001, 10, 100, 1),
-		"subSampleSize is 9":    forestConfig("x", 1, 9, 100, 1),
-		"timeDecay is 9":        forestConfig("x", 1, 10, 9, 1),
-		"shingleSize is 0":      forestConfig("x", 1, 10, 100, 0),
-		"windowSize is 1001":    HotspotsConfig{1, 1001, 1, 2},
-		"scanRadius is 0":       HotspotsConfig{1, 100, 0, 2},
-		"Hotspot is 101":        HotspotsConfig{1, 100, 1, 101},
-	} {
-		if err := config.Validate(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
-	}
-	if err := forestConfig("x", 1000, 1000, math.MaxInt32, 30).Validate(); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestSizeIsCloseToHeapUse(t *testing.T) {
 	heapBytes := func() float64 {
 		var m runtime.MemStats

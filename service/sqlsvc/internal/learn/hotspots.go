@@ -2,7 +2,6 @@ package learn
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"math/bits"
 	"slices"
@@ -19,18 +18,6 @@ type HotspotsConfig struct {
 	Window     int
 	Radius     float64
 	MinPoints  int
-}
-
-// Validate returns an error if an argument is out of range.
-func (c HotspotsConfig) Validate() error {
-	if !(c.Radius > 0) {
-		return fmt.Errorf("scanRadius is %v; it must be greater than 0", c.Radius)
-	}
-	return cmp.Or(
-		checkColumns(c.Dimensions, 1000),
-		checkRange("windowSize", c.Window, 100, maxWindow),
-		checkRange("minimumNumberOfPointsInAHotspot", c.MinPoints, 2, c.Window),
-	)
 }
 
 // slotSet is a bit set of slots in the window.
@@ -75,7 +62,7 @@ type hotspot struct {
 	min, max []float64
 }
 
-// NewHotspots returns an empty model. The configuration must be valid.
+// NewHotspots returns an empty model. Package check has verified the ranges of the arguments.
 func NewHotspots(c HotspotsConfig) *Hotspots { return &Hotspots{config: c} }
 
 // Update adds point to the window, unless it is nil, and returns HOTSPOTS_RESULT. The densest
