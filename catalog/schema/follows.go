@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -194,12 +195,8 @@ func (c *comparison) referred(was, is map[string]any, depth int) error {
 	return c.reads(older, newer, depth+1)
 }
 
-func orAny(schema any) any {
-	if schema == nil {
-		return true
-	}
-	return schema
-}
+// orAny returns true, which allows every value, for an absent schema.
+func orAny(schema any) any { return cmp.Or[any](schema, true) }
 
 // changed tells whether a keyword may have another meaning. What is not evaluated depends on all that
 // stands beside it, and on what that refers to.

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/feed"
@@ -163,11 +164,7 @@ func (m *Manager) settle(ctx context.Context, r request) ([]error, error) {
 	if err != nil {
 		return nil, err
 	}
-	results := make([]error, len(resp.outcomes))
-	for i, outcome := range resp.outcomes {
-		results[i] = outcomeErrors[outcome]
-	}
-	return results, nil
+	return lists.Map(resp.outcomes, func(o ledger.Outcome) error { return outcomeErrors[o] }), nil
 }
 
 var outcomeErrors = [...]error{

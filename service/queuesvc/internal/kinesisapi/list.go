@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -50,10 +51,8 @@ func (a api) handleList(ctx context.Context, r *awsapi.Request) (shape.Reply, er
 	if more {
 		token = a.broker.SealPage(pageKind, []byte(page[len(page)-1].ARN()))
 	}
-	summaries := make([]shape.Reply, len(page))
-	for i, q := range page {
-		summaries[i] = a.summary(q, a.queues.Status(q)) // a reply may run twice, so it must not read the clock
-	}
+	// A reply may run twice, so it must not read the clock.
+	summaries := lists.Map(page, func(q *control.Queue) shape.Reply { return a.summary(q, a.queues.Status(q)) })
 	return func(o shape.Out) {
 		shapes.WriteList(o, "QueueSummaries", summaries, func(o shape.Out, summary shape.Reply) { summary(o) })
 		shapes.WriteText(o, "NextToken", token)

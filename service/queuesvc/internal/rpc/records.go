@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
@@ -110,10 +111,9 @@ func (s *Server) settle(ctx context.Context, q dispatch.Queue, m *runnelv1.Queue
 	case runnelv1.QueueSettlement_ACTION_RELEASE:
 		results, err = s.Queues.Records.Release(ctx, q, dead, handles)
 	case runnelv1.QueueSettlement_ACTION_SET_VISIBILITY:
-		changes := make([]dispatch.VisibilityChange, len(handles))
-		for i, handle := range handles {
-			changes[i] = dispatch.VisibilityChange{Handle: handle, Timeout: timeout}
-		}
+		changes := lists.Map(handles, func(h string) dispatch.VisibilityChange {
+			return dispatch.VisibilityChange{Handle: h, Timeout: timeout}
+		})
 		results, err = s.Queues.Records.ChangeVisibility(ctx, q, dead, changes)
 	default:
 		err = invalid("unknown settlement action %v", m.GetAction())

@@ -3,6 +3,7 @@ package operator
 import (
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/expr"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/state"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
@@ -65,11 +66,8 @@ type tuple struct {
 }
 
 func (p *pump) newTuple(exprs []*expr.Expr) tuple {
-	t := tuple{exprs: p.compileList(exprs), values: make([]value.Value, len(exprs))}
-	for _, e := range exprs {
-		t.types = append(t.types, e.Type)
-	}
-	return t
+	types := lists.Map(exprs, func(e *expr.Expr) value.Type { return e.Type })
+	return tuple{exprs: p.compileList(exprs), types: types, values: make([]value.Value, len(exprs))}
 }
 
 func (t *tuple) eval(row *value.Row) error { return t.exprs.eval(row, t.values) }

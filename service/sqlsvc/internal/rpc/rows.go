@@ -3,6 +3,7 @@ package rpc
 import (
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
@@ -32,11 +33,8 @@ type bufferedStream struct {
 }
 
 func newRowBuffer(streams []engine.Stream, perSecond uint32, send func(*runnelv1.SqlRows) error) *rowBuffer {
-	b := &rowBuffer{send: send, perSecond: perSecond}
-	for _, s := range streams {
-		b.streams = append(b.streams, bufferedStream{Stream: s})
-	}
-	return b
+	buffered := lists.Map(streams, func(s engine.Stream) bufferedStream { return bufferedStream{Stream: s} })
+	return &rowBuffer{send: send, perSecond: perSecond, streams: buffered}
 }
 
 // Add implements preview.Sink.

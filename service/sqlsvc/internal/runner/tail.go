@@ -5,8 +5,10 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/engine"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -109,10 +111,7 @@ func (r *Runner) handleTail(ctx context.Context, req tailRequest) (tailResponse,
 	}
 	from, ok := findStream(s.program, req.Stream)
 	if !ok {
-		var names []string
-		for _, other := range s.program.Streams() {
-			names = append(names, other.Name)
-		}
+		names := lists.Map(s.program.Streams(), func(other engine.Stream) string { return other.Name })
 		return tailResponse{}, stream.Errorf(stream.CodeNotFound, "Application %s has no stream named %q. It has %s.", s.app.Name, req.Stream, strings.Join(names, ", "))
 	}
 	t, err := s.taps.open(s.ctx, from.Name, s.showsAllColumns(from.Name))
