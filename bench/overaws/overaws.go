@@ -7,6 +7,7 @@ package overaws
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
@@ -63,9 +64,7 @@ func New(cfg Config) (*Service, error) {
 	if s.codec, known = codecs[cfg.Encoding]; !known {
 		return nil, fmt.Errorf("unknown encoding %q; use json or cbor", cfg.Encoding)
 	}
-	if cfg.Region == "" {
-		s.cfg.Region = "us-east-1"
-	}
+	s.cfg.Region = cmp.Or(cfg.Region, "us-east-1")
 	s.keys = aws.Credentials{AccessKeyID: cfg.AccessKeyID, SecretAccessKey: cfg.SecretAccessKey, SessionToken: cfg.SessionToken}
 	if cfg.AccessKeyID == "" {
 		s.keys = aws.Credentials{AccessKeyID: "any", SecretAccessKey: "any"}
@@ -221,9 +220,9 @@ func (s *Service) call(ctx context.Context, r *request) ([]byte, error) {
 	return body, nil
 }
 
-// ask makes a small request and has each member of its answer read. It waits while there are too many of
-// its kind.
-func (s *Service) ask(ctx context.Context, operation string, fill func(writer), member func(reader, string)) error {
+// ask makes a small request and passes the response to decode, which may be nil. It retries while the
+// request is throttled.
+func (s *Service) ask(ctx context.Context, operation string, fill func(writer), decode func(reader)) error {
 	w := s.codec.writer(make([]byte, 0, 256))
 	w.begin()
 	fill(w)
@@ -233,11 +232,11 @@ func (s *Service) ask(ctx context.Context, operation string, fill func(writer), 
 	for err != nil && stream.CodeOf(err) == stream.CodeLimitExceeded && retry.Sleep(ctx, statusPause) {
 		body, err = s.call(ctx, req)
 	}
-	if err != nil || member == nil {
+	if err != nil || decode == nil {
 		return err
 	}
 	r := s.codec.reader(body)
-	r.each(func(name string) { member(r, name) })
+	decode(r)
 	return r.fault()
 }
 

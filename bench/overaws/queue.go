@@ -6,24 +6,15 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/bench/load"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // textIn returns a function for ask that reads one member of a structure in the response.
-func textIn(structure, member string, to *string) func(reader, string) {
-	return func(r reader, name string) {
-		if name != structure {
-			r.skip()
-			return
-		}
-		r.each(func(name string) {
-			if name == member {
-				*to = r.text()
-				return
-			}
-			r.skip()
-		})
+func textIn(structure, member string, to *string) func(reader) {
+	return func(r reader) {
+		only(r, structure, func() { only(r, member, func() { *to = r.text() }) })
 	}
 }
 
@@ -132,12 +123,8 @@ func (q receiver) call(operation string, fill func(writer), list string, item fu
 	return q.service.ask(ctx, operation, func(w writer) {
 		q.identify(w)
 		fill(w)
-	}, func(r reader, name string) {
-		if name != list {
-			r.skip()
-			return
-		}
-		r.items(func() { item(r) })
+	}, func(r reader) {
+		only(r, list, func() { r.items(func() { item(r) }) })
 	})
 }
 
@@ -175,9 +162,5 @@ func (q receiver) Acknowledge(handles []string) ([]error, error) {
 	if err != nil {
 		return nil, err
 	}
-	results := make([]error, len(handles))
-	for i, h := range handles {
-		results[i] = failed[h]
-	}
-	return results, nil
+	return lists.Map(handles, func(h string) error { return failed[h] }), nil
 }

@@ -62,12 +62,8 @@ func (p pages) Iterator(ctx context.Context, shard string, from load.From) (iter
 		field(w, "StreamName", p.stream)
 		field(w, "ShardId", shard)
 		place(w, "ShardIteratorType", "StartingSequenceNumber", from)
-	}, func(r reader, name string) {
-		if name == "ShardIterator" {
-			iterator = r.text()
-			return
-		}
-		r.skip()
+	}, func(r reader) {
+		only(r, "ShardIterator", func() { iterator = r.text() })
 	})
 	return iterator, err
 }

@@ -40,17 +40,9 @@ func (s *Service) active(ctx context.Context, operation, description, status str
 // MaxRecordBytes returns a stream's limit on the data and key of a record.
 func (s *Service) MaxRecordBytes(ctx context.Context, name string) (int, error) {
 	limit := stream.DefaultMaxRecordBytes // a server that does not report the limit has no other
-	err := s.ask(ctx, "DescribeStreamSummary", func(w writer) { field(w, "StreamName", name) }, func(r reader, member string) {
-		if member != "StreamDescriptionSummary" {
-			r.skip()
-			return
-		}
-		r.each(func(name string) {
-			if name == "MaxRecordSizeInKiB" {
-				limit = int(r.number()) << 10
-				return
-			}
-			r.skip()
+	err := s.ask(ctx, "DescribeStreamSummary", func(w writer) { field(w, "StreamName", name) }, func(r reader) {
+		only(r, "StreamDescriptionSummary", func() {
+			only(r, "MaxRecordSizeInKiB", func() { limit = int(r.number()) << 10 })
 		})
 	})
 	return limit, err
@@ -71,23 +63,17 @@ func (s *Service) Shards(ctx context.Context, name string) (ids []string, err er
 			} else {
 				field(w, "NextToken", token)
 			}
-		}, func(r reader, member string) {
-			switch member {
-			case "NextToken":
-				next = r.text()
-			case "Shards":
-				r.items(func() {
-					r.each(func(name string) {
-						if name == "ShardId" {
-							ids = append(ids, r.text())
-							return
-						}
-						r.skip()
-					})
-				})
-			default:
-				r.skip()
-			}
+		}, func(r reader) {
+			r.each(func(member string) {
+				switch member {
+				case "NextToken":
+					next = r.text()
+				case "Shards":
+					r.items(func() { only(r, "ShardId", func() { ids = append(ids, r.text()) }) })
+				default:
+					r.skip()
+				}
+			})
 		})
 		if err != nil || next == "" {
 			return ids, err

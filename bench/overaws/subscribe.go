@@ -26,19 +26,7 @@ func (s *Service) Subscriber(ctx context.Context, name string, number int) (r lo
 		field(w, "StreamARN", arn)
 		field(w, "ConsumerName", fmt.Sprintf("bench-%d-%d", time.Now().UnixNano(), number))
 	}
-	err = s.ask(ctx, "RegisterStreamConsumer", who, func(r reader, member string) {
-		if member != "Consumer" {
-			r.skip()
-			return
-		}
-		r.each(func(name string) {
-			if name == "ConsumerARN" {
-				c.arn = r.text()
-				return
-			}
-			r.skip()
-		})
-	})
+	err = s.ask(ctx, "RegisterStreamConsumer", who, textIn("Consumer", "ConsumerARN", &c.arn))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -38,6 +38,17 @@ type reader interface {
 	fault() error
 }
 
+// only reads an object: it calls read for the value of one member, and skips the others.
+func only(r reader, member string, read func()) {
+	r.each(func(name string) {
+		if name != member {
+			r.skip()
+			return
+		}
+		read()
+	})
+}
+
 // codec is an encoding of bodies.
 type codec struct {
 	media  string
