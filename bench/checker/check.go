@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -62,12 +63,7 @@ func (r Report) Err() error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "violations in %d puts (%d acknowledged, %d rejected, %d unknown) and %d records read:",
 		r.Acked+r.Refused+r.Unknown, r.Acked, r.Refused, r.Unknown, r.Served)
-	kinds := make([]Kind, 0, len(r.Violations))
-	for k := range r.Violations {
-		kinds = append(kinds, k)
-	}
-	slices.Sort(kinds)
-	for _, k := range kinds {
+	for _, k := range slices.Sorted(maps.Keys(r.Violations)) {
 		fmt.Fprintf(&b, " %d %s;", r.Violations[k], k)
 	}
 	for _, v := range r.Examples {

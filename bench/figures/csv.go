@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 // csvColumns may only grow at the end, because scripts select columns by number.
@@ -44,11 +46,7 @@ func (r *Report) WriteCSV(w io.Writer) error {
 	out := csv.NewWriter(w)
 	_ = out.Write(csvColumns) // Error tells
 	for _, row := range rows {
-		cells := make([]string, len(csvColumns))
-		for i, column := range csvColumns {
-			cells[i] = row[column]
-		}
-		_ = out.Write(cells)
+		_ = out.Write(lists.Map(csvColumns, func(column string) string { return row[column] }))
 	}
 	out.Flush()
 	return out.Error()

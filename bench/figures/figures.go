@@ -8,6 +8,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 // shares are the percentiles that are told.
@@ -169,18 +171,12 @@ func (r *Report) Text(w io.Writer) error {
 	return err
 }
 
-func (r *Report) totals() (all []figure) {
-	for _, t := range r.Totals {
-		all = append(all, counted(t.Name, t.Value))
-	}
-	return all
+func (r *Report) totals() []figure {
+	return lists.Map(r.Totals, func(t Total) figure { return counted(t.Name, t.Value) })
 }
 
-func rowsOf(all []figure) (rows [][]string) {
-	for _, g := range all {
-		rows = append(rows, []string{g.name, g.text})
-	}
-	return rows
+func rowsOf(all []figure) [][]string {
+	return lists.Map(all, func(g figure) []string { return []string{g.name, g.text} })
 }
 
 // section writes a heading, a table and sentences.
@@ -196,11 +192,8 @@ func section(b *strings.Builder, heading string, rows [][]string, sentences []st
 	}
 }
 
-func (r *Report) verdictRows() (rows [][]string) {
-	for _, v := range r.Verdicts {
-		rows = append(rows, []string{v.Threshold, v.Observed, result(v.Passed)})
-	}
-	return rows
+func (r *Report) verdictRows() [][]string {
+	return lists.Map(r.Verdicts, func(v Verdict) []string { return []string{v.Threshold, v.Observed, result(v.Passed)} })
 }
 
 func (r *Report) circumstances() string {

@@ -67,13 +67,7 @@ func (p page) head(r *Report) {
 	p.add("<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width\">\n<title>runnel bench %s</title>\n", r.Load)
 	_, _ = p.WriteString("<style>\n" + pageStyle + "</style>\n")
 	p.add("<h1>runnel bench %s</h1>\n<p>%s UTC, %s", r.Load, r.Began.UTC().Format(time.DateTime), Took(time.Duration(r.Seconds*float64(time.Second))))
-	if r.Processes > 1 {
-		p.add(", %d processes", r.Processes)
-	}
-	if r.Interrupted {
-		p.add(", interrupted")
-	}
-	p.add("</p>\n<dl class=\"setup\">")
+	p.add("%s</p>\n<dl class=\"setup\">", r.circumstances())
 	for _, s := range r.Setup {
 		p.add("<div><dt>%s</dt><dd>%s</dd></div>", s.Name, s.Value)
 	}

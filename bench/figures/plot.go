@@ -5,6 +5,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 // The room of a plot in its picture, without the labels around it.
@@ -85,11 +87,7 @@ func linear(most float64) (scale, []float64) {
 // ticks are those of an axis of counts that is to reach up to most.
 func ticks(most float64) (scale, []tick) {
 	s, marks := linear(max(most, 5)) // so that the marks are whole numbers
-	var all []tick
-	for _, v := range marks {
-		all = append(all, tick{s.up(v), Grouped(v)})
-	}
-	return s, all
+	return s, lists.Map(marks, func(v float64) tick { return tick{s.up(v), Grouped(v)} })
 }
 
 // decades are the ticks of an axis of times.
@@ -174,11 +172,8 @@ func (f *Flow) overTime(title string, all ...series) plot {
 		}
 	}
 	y, marks := ticks(most)
-	p := plot{Title: title, X: f.seconds(), Y: marks}
-	for _, s := range all {
-		p.Lines = append(p.Lines, line{s.name, path(s.values, y)})
-	}
-	return p
+	lines := lists.Map(all, func(s series) line { return line{s.name, path(s.values, y)} })
+	return plot{Title: title, X: f.seconds(), Y: marks, Lines: lines}
 }
 
 func (f namedFlow) throughput() plot {

@@ -189,7 +189,7 @@ func (r *Run) received(c *load.Chunk) {
 		if r.put == nil || !counting {
 			continue
 		}
-		at, stamped := r.dueTime(rec.Data)
+		at, stamped := load.StampOf(rec.Data)
 		if !stamped {
 			continue
 		}

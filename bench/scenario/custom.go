@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/bench/figures"
 	"github.com/runnel-io/runnel/bench/internal/arrivals"
 	"github.com/runnel-io/runnel/bench/load"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -139,9 +140,7 @@ func pollUntil(ctx context.Context, every time.Duration, done func() (bool, erro
 		if ok, err := done(); ok || err != nil {
 			return err
 		}
-		select {
-		case <-time.After(every):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, every) {
 			return context.Cause(ctx)
 		}
 	}

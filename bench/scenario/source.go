@@ -2,7 +2,6 @@ package scenario
 
 import (
 	"math/rand/v2"
-	"time"
 
 	"github.com/runnel-io/runnel/bench/load"
 )
@@ -35,6 +34,3 @@ func (r *Run) fillSource(callers, batch int) load.Source {
 	}
 	return load.Prepare(callers, batch, r.cfg.Keys, r.cfg.Sizes, false, rand.Uint64())
 }
-
-// dueTime returns the time at which the put of a record was due, or false if the record has no stamp.
-func (r *Run) dueTime(data []byte) (time.Time, bool) { return load.StampOf(data) }

@@ -15,6 +15,8 @@ import (
 	"github.com/runnel-io/runnel/bench/figures"
 	"github.com/runnel-io/runnel/bench/load"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/lib/lists"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -94,9 +96,7 @@ func (r *Run) judge(found checker.Report) error {
 	for kind, n := range found.Violations {
 		round.Broken[string(kind)] = n
 	}
-	for _, v := range found.Examples {
-		round.Examples = append(round.Examples, v.String())
-	}
+	round.Examples = lists.Map(found.Examples, checker.Violation.String)
 	if r.checked == nil {
 		r.checked = &figures.Checked{}
 	}
@@ -183,9 +183,7 @@ func (r *Run) watch(ctx context.Context, c *checker.Checker) {
 				watchers.Go(func() { r.watchShard(ctx, shard, c.Reader(r.stream, index)) })
 			}
 		}
-		select {
-		case <-time.After(watchEvery):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, watchEvery) {
 			return
 		}
 	}
@@ -210,10 +208,7 @@ func (r *Run) watchShard(ctx context.Context, shard string, pass *checker.Reader
 		if err == nil {
 			return // the shard has ended
 		}
-		select {
-		case <-time.After(watchEvery):
-		case <-ctx.Done():
-		}
+		retry.Sleep(ctx, watchEvery)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/load"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -104,10 +105,8 @@ func (m *ByContent) take(key shardLine) waitingLine {
 // responses to the puts whose records may be in the object, and fails only if ctx ends meanwhile.
 func (m *ByContent) Read(ctx context.Context, content []byte, seen time.Time) (found []Arrival, others int64, err error) {
 	for since, open := m.unanswered(); open && !since.After(seen); since, open = m.unanswered() {
-		select {
-		case <-time.After(2 * time.Millisecond):
-		case <-ctx.Done():
-			return nil, 0, ctx.Err()
+		if err := retry.Wait(ctx, 2*time.Millisecond); err != nil {
+			return nil, 0, err
 		}
 	}
 	m.mu.Lock()

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 // Cluster is a set of nodes.
@@ -47,20 +49,11 @@ func (c Cluster) Kill() {
 
 // Endpoint returns the gRPC addresses as client.New and --endpoint take them.
 func (c Cluster) Endpoint() string {
-	var all []string
-	for _, n := range c {
-		all = append(all, n.GRPC)
-	}
-	return strings.Join(all, ",")
+	return strings.Join(lists.Map(c, func(n *Node) string { return n.GRPC }), ",")
 }
 
 // CLI returns the first node's program, set up to send its commands to the cluster.
 func (c Cluster) CLI() Program { return c[0].With("RUNNEL_ENDPOINT=" + c.Endpoint()) }
 
 // URLs returns the endpoints of the nodes' AWS APIs.
-func (c Cluster) URLs() (urls []string) {
-	for _, n := range c {
-		urls = append(urls, n.URL())
-	}
-	return urls
-}
+func (c Cluster) URLs() []string { return lists.Map(c, (*Node).URL) }

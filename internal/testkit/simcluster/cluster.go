@@ -15,6 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage"
@@ -148,9 +149,7 @@ func Retry(what string, f func(context.Context) error) error {
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, 100*time.Millisecond) {
 			return fmt.Errorf("%s: %w", what, err)
 		}
 	}

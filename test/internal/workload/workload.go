@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 // Workload is a running load.
@@ -49,10 +51,7 @@ func (c *clients) run(f func(context.Context)) { c.running.Go(func() { f(c.ctx) 
 func (c *clients) repeat(step func(context.Context) (pause time.Duration)) {
 	c.run(func(ctx context.Context) {
 		for ctx.Err() == nil {
-			select {
-			case <-time.After(step(ctx)):
-			case <-ctx.Done():
-			}
+			retry.Sleep(ctx, step(ctx))
 		}
 	})
 }
