@@ -4,6 +4,7 @@ package progress
 import (
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/schollz/progressbar/v3"
@@ -68,21 +69,26 @@ func (p *Bar) Spin() (stop func()) {
 	if p.bar == nil {
 		return func() {}
 	}
-	done, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		t := time.NewTicker(100 * time.Millisecond)
+	return Every(100*time.Millisecond, func() { _ = p.bar.Add(1) })
+}
+
+// Every calls draw from another goroutine at each interval. stop waits for a call that is running.
+func Every(interval time.Duration, draw func()) (stop func()) {
+	done := make(chan struct{})
+	var drawing sync.WaitGroup
+	drawing.Go(func() {
+		t := time.NewTicker(interval)
 		defer t.Stop()
 		for {
 			select {
 			case <-t.C:
-				_ = p.bar.Add(1)
+				draw()
 			case <-done:
 				return
 			}
 		}
-	}()
-	return func() { close(done); <-ended }
+	})
+	return func() { close(done); drawing.Wait() }
 }
 
 // Terminal reports whether w is a terminal.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/bench/figures"
@@ -26,22 +25,8 @@ func WatchLoad(w io.Writer, run *scenario.Run) (stop func()) {
 	if v.terminal {
 		every = liveEvery
 	}
-	done := make(chan struct{})
-	var showing sync.WaitGroup
-	showing.Go(func() {
-		t := time.NewTicker(every)
-		defer t.Stop()
-		for {
-			select {
-			case <-t.C:
-				v.show(run.Progress())
-			case <-done:
-				v.clear()
-				return
-			}
-		}
-	})
-	return func() { close(done); showing.Wait() }
+	stopShowing := Every(every, func() { v.show(run.Progress()) })
+	return func() { stopShowing(); v.clear() }
 }
 
 type liveView struct {

@@ -148,25 +148,13 @@ func (p *put) run(ctx context.Context, c *client.Client, args []string) error {
 func (p *put) watch(ctx context.Context, f *feed.Feed, length int64) (feed.Summary, error) {
 	bar := progress.NewBar(p.Err, length, "putting", true)
 	defer bar.Finish()
-	done := make(chan struct{})
-	var sum feed.Summary
-	var err error
-	go func() {
-		defer close(done)
-		sum, err = f.Run(ctx)
-	}()
-	t := time.NewTicker(200 * time.Millisecond)
-	defer t.Stop()
-	for {
-		select {
-		case <-done:
-			return sum, err
-		case <-t.C:
-			now := f.Progress()
-			bar.Describe(fmt.Sprintf("%s stored", cli.Plural(now.Records, "record")))
-			bar.Set(now.ReadBytes)
-		}
-	}
+	stop := progress.Every(200*time.Millisecond, func() {
+		now := f.Progress()
+		bar.Describe(fmt.Sprintf("%s stored", cli.Plural(now.Records, "record")))
+		bar.Set(now.ReadBytes)
+	})
+	defer stop()
+	return f.Run(ctx)
 }
 
 func (p *put) skipped(line int64, err error) {
