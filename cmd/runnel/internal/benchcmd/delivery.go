@@ -9,15 +9,13 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/delivery/pack"
 	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 // deliverySettings adds the settings of a delivery stream and its bucket.
 func (b *bench) deliverySettings() {
 	s, d, store := b.settings, &b.run.Delivery, ""
-	var formats []string
-	for _, f := range pack.Formats() {
-		formats = append(formats, string(f))
-	}
+	formats := lists.Map(pack.Formats(), func(f pack.Format) string { return string(f) })
 	s.Add(config.Setting{Name: "delivery", Usage: "`NAME` of an existing delivery stream to use (default: a temporary delivery stream)", Parse: cli.AnyText(&d.Name)})
 	s.AddSwitch("direct", "put into the temporary delivery stream itself, instead of into a source stream", &d.Direct)
 	s.Add(config.Setting{Name: "bucket", Usage: "`NAME` of an existing bucket in which to use a temporary folder (default: a temporary bucket)", Parse: cli.AnyText(&d.To.Name)})

@@ -34,12 +34,7 @@ func (b *reportFiles) add(s *config.Settings) {
 }
 
 func (b reportFiles) has(name string) bool {
-	for _, f := range b {
-		if f.name == name {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(b, func(f *reportFile) bool { return f.name == name })
 }
 
 // path returns the value of one of the settings.

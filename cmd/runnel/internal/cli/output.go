@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/lib/termsafe"
 )
 
@@ -31,7 +33,7 @@ type Table struct {
 func NewTable(w io.Writer, header ...string) *Table {
 	t := &Table{tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), Terminal(w)}
 	if len(header) > 0 {
-		t.Row(anys(header)...)
+		t.Row(lists.Map(header, func(title string) any { return title })...)
 	}
 	return t
 }
@@ -48,16 +50,15 @@ func (t *Table) Row(cells ...any) {
 	fmt.Fprintln(t.w, strings.TrimRight(strings.Join(texts, "\t"), "\t "))
 }
 
+// Optional adds a row with a label and a value, unless the value is empty.
+func (t *Table) Optional(label, value string) {
+	if value != "" {
+		t.Row(label, value)
+	}
+}
+
 // Flush writes the rows.
 func (t *Table) Flush() error { return t.w.Flush() }
-
-func anys(texts []string) []any {
-	out := make([]any, len(texts))
-	for i, t := range texts {
-		out[i] = t
-	}
-	return out
-}
 
 // Size formats a number of bytes: 1.5 MiB.
 func Size(bytes int64) string {
@@ -123,12 +124,7 @@ func Home(path string) string {
 }
 
 // Dash returns text, or "-" if it is empty.
-func Dash(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
-}
+func Dash(text string) string { return cmp.Or(text, "-") }
 
 // GroupName formats the ID of a Raft group.
 func GroupName(id uint32) string {

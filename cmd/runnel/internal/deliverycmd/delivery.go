@@ -2,6 +2,7 @@
 package deliverycmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"strings"
@@ -96,12 +97,7 @@ func (v deliveryView) to() string {
 	return ""
 }
 
-func (v deliveryView) source() string {
-	if v.Source == "" {
-		return "puts"
-	}
-	return v.Source
-}
+func (v deliveryView) source() string { return cmp.Or(v.Source, "puts") }
 
 func newDeliveryList(std cli.Stdio) *cobra.Command {
 	r := remote.New(std, deliveries, "table", "json")
@@ -137,9 +133,7 @@ func newDeliveryDescribe(std cli.Stdio) *cobra.Command {
 		t := cli.NewTable(r.Out)
 		t.Row("name", v.Name)
 		t.Row("status", v.Status)
-		if v.Paused != "" {
-			t.Row("paused", v.Paused)
-		}
+		t.Optional("paused", v.Paused)
 		t.Row("from", v.source())
 		t.Row("to", v.to())
 		if v.Bucket == "" {
@@ -148,14 +142,11 @@ func newDeliveryDescribe(std cli.Stdio) *cobra.Command {
 			t.Row("delivers", "after "+v.BufferFor+" or "+cli.Size(int64(v.BufferMiB)<<20))
 			t.Row("compression", v.Compression)
 		}
-		for _, more := range [][2]string{{"error prefix", v.ErrorPrefix}, {"extension", v.Extension}, {"time zone", v.TimeZone}, {"encrypted with", v.KMSKey}} {
-			if more[1] != "" {
-				t.Row(more[0], more[1])
-			}
-		}
-		if d.Key != "" {
-			t.Row("records encrypted with", d.Key)
-		}
+		t.Optional("error prefix", v.ErrorPrefix)
+		t.Optional("extension", v.Extension)
+		t.Optional("time zone", v.TimeZone)
+		t.Optional("encrypted with", v.KMSKey)
+		t.Optional("records encrypted with", d.Key)
 		t.Row("version", v.Version)
 		t.Row("created", v.Created)
 		return t.Flush()

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -159,12 +160,7 @@ func (f *findings) access(cfg *config.Server) {
 }
 
 // reached is the address that others are told.
-func reached(listen, advertise string) string {
-	if advertise != "" {
-		return advertise
-	}
-	return listen
-}
+func reached(listen, advertise string) string { return cmp.Or(advertise, listen) }
 
 // local tells whether only this machine reaches an address.
 func local(addr string) bool {

@@ -2,6 +2,7 @@
 package keycmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -44,11 +45,8 @@ func oneKey(cmd *cobra.Command, args []string) error {
 
 func viewOfKey(k client.AccessKey) remote.Key {
 	v := remote.Key{
-		ID: k.ID, Account: k.Account, User: k.User, Status: "active", Created: cli.Moment(k.Created), Expires: cli.Moment(k.Expires),
+		ID: k.ID, Account: k.Account, User: cmp.Or(k.User, k.ID), Status: "active", Created: cli.Moment(k.Created), Expires: cli.Moment(k.Expires),
 		Policies: append([]string{}, k.Policies...),
-	}
-	if v.User == "" {
-		v.User = k.ID
 	}
 	switch {
 	case k.Disabled:
@@ -76,14 +74,10 @@ func tell(r *remote.Remote, k *client.NewKey) error {
 	t := cli.NewTable(r.Out)
 	t.Row("access key", v.ID)
 	t.Row("secret", v.Secret)
-	if v.SessionToken != "" {
-		t.Row("session token", v.SessionToken)
-	}
+	t.Optional("session token", v.SessionToken)
 	t.Row("account", v.Account)
 	t.Row("user", v.User)
-	if v.Expires != "" {
-		t.Row("expires", v.Expires)
-	}
+	t.Optional("expires", v.Expires)
 	if err := t.Flush(); err != nil {
 		return err
 	}

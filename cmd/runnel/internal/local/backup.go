@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -77,35 +78,25 @@ func BackupList(std cli.Stdio) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if output == "json" {
-			return listJSON(std, complete)
+		views := []BackupView{}
+		var errs []error
+		for _, e := range complete {
+			if e.Err != nil {
+				errs = append(errs, e.Err)
+				continue
+			}
+			views = append(views, BackupViewOf(e.Manifest))
 		}
-		return listTable(std, complete, interrupted)
+		if output == "json" {
+			return errors.Join(cli.PrintJSON(std.Out, views), errors.Join(errs...))
+		}
+		return cmp.Or(listTable(std, views, interrupted), errors.Join(errs...))
 	})
 }
 
-func listJSON(std cli.Stdio, complete []backup.Entry) error {
-	views := []BackupView{}
-	var errs []error
-	for _, e := range complete {
-		if e.Err != nil {
-			errs = append(errs, e.Err)
-			continue
-		}
-		views = append(views, BackupViewOf(e.Manifest))
-	}
-	return errors.Join(cli.PrintJSON(std.Out, views), errors.Join(errs...))
-}
-
-func listTable(std cli.Stdio, complete []backup.Entry, interrupted []string) error {
+func listTable(std cli.Stdio, views []BackupView, interrupted []string) error {
 	t := cli.NewTable(std.Out, "BACKUP", "CLUSTER", "BEGUN", "GROUPS", "SIZE", "NEW")
-	var errs []error
-	for _, e := range complete {
-		if e.Err != nil {
-			errs = append(errs, e.Err)
-			continue
-		}
-		v := BackupViewOf(e.Manifest)
+	for _, v := range views {
 		t.Row(v.ID, v.Cluster, v.Begun, v.Groups, cli.Size(v.Bytes), cli.Size(v.Written))
 	}
 	if err := t.Flush(); err != nil {
@@ -114,7 +105,7 @@ func listTable(std cli.Stdio, complete []backup.Entry, interrupted []string) err
 	for _, id := range interrupted {
 		fmt.Fprintf(std.Err, "backup %s is incomplete (interrupted or still running); the next backup reuses its files\n", id)
 	}
-	return errors.Join(errs...)
+	return nil
 }
 
 // BackupVerify returns "runnel backup verify".

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -122,22 +123,14 @@ func newCertMake(std cli.Stdio, kind cert.Kind, short string) *cobra.Command {
 		Use:     string(kind) + " NAME",
 		Short:   short,
 		Example: example + "\n" + example + " --out renewed   # to replace an expiring certificate",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return cli.Usage("specify one %s name", kind)
-			}
-			return nil
-		},
+		Args:    cli.OneArg("specify one " + string(kind) + " name"),
 	}
 	return s.bind(cmd, func(args []string) error {
 		spec := cert.Spec{Kind: kind, Name: args[0], Life: s.life()}
 		if kind == cert.Server {
 			spec.Hosts = hostsOf(hosts)
 		}
-		if out == "" {
-			out = s.dir
-		}
-		files, err := cert.Make(s.dir, out, spec, time.Now())
+		files, err := cert.Make(s.dir, cmp.Or(out, s.dir), spec, time.Now())
 		if errors.Is(err, fs.ErrNotExist) {
 			return &cli.Failure{Code: cli.ExitUsage, Err: err, Hint: `Create the CAs first with "runnel cert ca", or specify their directory with --cert-dir.`}
 		}

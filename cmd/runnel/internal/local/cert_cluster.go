@@ -1,6 +1,8 @@
 package local
 
 import (
+	"cmp"
+	"math"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,19 +40,11 @@ certificates. With --out, those two keys stay in --cert-dir, and everything that
 to --out.`,
 		Example: "  runnel cert cluster one two three\n  runnel cert cluster 10.0.0.1 10.0.0.2 10.0.0.3 --hosts runnel.example.com\n" +
 			"  runnel cert cluster one two three --cert-dir /media/vault/runnel --out certs",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return cli.Usage("specify the node names, for example: one two three")
-			}
-			return nil
-		},
+		Args: cli.Args(1, math.MaxInt, "specify the node names, for example: one two three"),
 	}
 	return s.bind(cmd, func(names []string) error {
 		now := time.Now()
-		if out == "" {
-			out = s.dir
-		}
-		results, err := cert.Cluster(s.dir, out, names, hostsOf(hosts), cert.Lives{Authorities: authorityLife, Others: s.life()}, now)
+		results, err := cert.Cluster(s.dir, cmp.Or(out, s.dir), names, hostsOf(hosts), cert.Lives{Authorities: authorityLife, Others: s.life()}, now)
 		t := cli.NewTable(std.Out)
 		for _, r := range results {
 			c, unread := cert.Read(r.File)

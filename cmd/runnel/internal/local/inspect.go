@@ -40,12 +40,7 @@ Exit code 7 means that corruption was found, or that the store cannot be opened.
   orphan-block      a block is in an unlisted segment, or beyond the last assigned position
   overlapping-runs  a position was assigned twice`,
 		Example: "  runnel inspect " + cli.Home(config.DefaultDataDir("dev")) + "\n  runnel inspect /var/lib/runnel --output json | jq .findings",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return cli.Usage("specify one data directory")
-			}
-			return nil
-		},
+		Args:    cli.OneArg("specify one data directory"),
 	}
 	return cli.Bind(cmd, s, func(ctx context.Context, args []string) error {
 		return inspectDir(ctx, std, args[0], output == "json")

@@ -33,15 +33,8 @@ func ClusterRecover(std cli.Stdio) *cobra.Command {
 			return nil
 		},
 	})
-	for _, b := range []struct {
-		name, usage string
-		to          *bool
-	}{
-		{"unsafe", "`on|off`: perform the recovery, and lose the data that only the lost nodes had", &r.unsafe},
-		{"yes", "`on|off`: skip the confirmation prompt", &r.yes},
-	} {
-		s.Add(config.Setting{Name: b.name, Usage: b.usage, Default: "off", Bool: true, Parse: config.Switch(b.to)})
-	}
+	s.AddSwitch("unsafe", "perform the recovery, and lose the data that only the lost nodes had", &r.unsafe)
+	s.AddSwitch("yes", "skip the confirmation prompt", &r.yes)
 	cli.AddOutput(s, &r.output)
 	cmd := &cobra.Command{
 		Use:   "recover",

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -144,16 +145,13 @@ func above(addr string, i int) string {
 
 func closeAll(nodes []*node.Node) error {
 	errs := make([]error, len(nodes))
-	var all errgroup.Group
+	var all sync.WaitGroup
 	for i, n := range nodes {
 		if n != nil {
-			all.Go(func() error {
-				errs[i] = closeNode(n)
-				return nil
-			})
+			all.Go(func() { errs[i] = closeNode(n) })
 		}
 	}
-	_ = all.Wait() // the errors are in errs
+	all.Wait()
 	return errors.Join(errs...)
 }
 

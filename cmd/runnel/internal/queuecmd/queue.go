@@ -182,9 +182,7 @@ func newQueueDescribe(std cli.Stdio) *cobra.Command {
 			t.Row("In flight", cli.Number(s.InFlight))
 			t.Row("Dead letters", cli.Number(s.DeadLetters))
 			t.Row("Total", cli.Number(s.Acknowledged)+" acknowledged, "+cli.Number(s.Redelivered)+" redelivered, "+cli.Number(s.Expired)+" expired after a receive")
-			if s.Problem != "" {
-				t.Row("Problem", s.Problem)
-			}
+			t.Optional("Problem", s.Problem)
 		}
 		return t.Flush()
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/figures"
 	"github.com/runnel-io/runnel/broker/quota"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -61,9 +62,9 @@ func (k *keySample) sizing(rate float64, pollers int, idle time.Duration) *figur
 	}
 	switch {
 	case s.Needed == even:
-		s.Notes = []string{fmt.Sprintf("Under the quotas, this load needs %s: %s.", shards(even), quotas)}
+		s.Notes = []string{fmt.Sprintf("Under the quotas, this load needs %s: %s.", cli.Plural(even, "shard"), quotas)}
 	case s.Needed > 0:
-		s.Notes = []string{fmt.Sprintf("Under the quotas, this load needs %s, because its keys do not spread evenly.", shards(s.Needed))}
+		s.Notes = []string{fmt.Sprintf("Under the quotas, this load needs %s, because its keys do not spread evenly.", cli.Plural(s.Needed, "shard"))}
 	case roundUp(hottest) > 1:
 		s.Notes = []string{fmt.Sprintf("Under the quotas, no number of shards carries this load: the key %.64q alone needs %.3g times a shard's quota. "+
 			"With these keys, the rate cannot exceed %s records/s.", key, hottest, figures.Grouped(math.Floor(rate/hottest)))}
@@ -71,20 +72,13 @@ func (k *keySample) sizing(rate float64, pollers int, idle time.Duration) *figur
 		s.Notes = []string{fmt.Sprintf("Under the quotas, no stream of up to %s equal shards carries this load.", figures.Grouped(maxShards))}
 	}
 	if s.Needed != even {
-		s.Notes = append(s.Notes, fmt.Sprintf("Evenly spread keys would need %s: %s.", shards(even), quotas))
+		s.Notes = append(s.Notes, fmt.Sprintf("Evenly spread keys would need %s: %s.", cli.Plural(even, "shard"), quotas))
 	}
 	if least := time.Duration(float64(pollers) / d.quota.ReadCalls * float64(time.Second)); idle < least {
 		s.Notes = append(s.Notes, fmt.Sprintf("A shard allows %g reads per second, so these pollers are throttled with any number of shards. "+
 			"Use --idle %v or more, or --push.", d.quota.ReadCalls, least))
 	}
 	return s
-}
-
-func shards(n int) string {
-	if n == 1 {
-		return "1 shard"
-	}
-	return figures.Grouped(float64(n)) + " shards"
 }
 
 // hottest returns the key that takes most of a shard, and how much.

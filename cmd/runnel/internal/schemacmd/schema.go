@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -71,19 +72,11 @@ type schemaView struct {
 }
 
 func catalogColumns(columns []client.Column) []catalog.Column {
-	all := []catalog.Column{}
-	for _, c := range columns {
-		all = append(all, catalog.Column(c))
-	}
-	return all
+	return remote.Views(columns, func(c client.Column) catalog.Column { return catalog.Column(c) })
 }
 
 func clientColumns(columns []catalog.Column) []client.Column {
-	var all []client.Column
-	for _, c := range columns {
-		all = append(all, client.Column(c))
-	}
-	return all
+	return lists.Map(columns, func(c catalog.Column) client.Column { return client.Column(c) })
 }
 
 func viewOfSchema(s client.Schema) schemaView {

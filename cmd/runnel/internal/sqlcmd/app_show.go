@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/sqltext"
 	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -27,9 +28,7 @@ func listApps(ctx context.Context, c *client.Client) ([]sqltext.Application, err
 		if err != nil {
 			return nil, err
 		}
-		for _, a := range page.GetApplications() {
-			apps = append(apps, sqltext.ApplicationOf(a))
-		}
+		apps = append(apps, lists.Map(page.GetApplications(), sqltext.ApplicationOf)...)
 		after = page.GetNext()
 	}
 	return apps, nil
@@ -90,21 +89,15 @@ func newAppDescribe(std cli.Stdio) *cobra.Command {
 
 func printApp(w io.Writer, a *sqltext.Application, streams []*runnelv1.SqlStream) error {
 	t := cli.NewTable(w)
-	for _, row := range [][2]string{
-		{"name", a.Name},
-		{"arn", a.ARN},
-		{"description", a.Description},
-		{"status", a.Status},
-		{"stopped because", a.StopReason},
-		{"version", fmt.Sprintf("%d, of %s", a.Version, cli.Moment(a.Updated))},
-		{"rowtime", a.Rowtime},
-		{"source", a.Source},
-		{"preprocessor", a.Preprocessor},
-	} {
-		if row[1] != "" {
-			t.Row(row[0], row[1])
-		}
-	}
+	t.Optional("name", a.Name)
+	t.Optional("arn", a.ARN)
+	t.Optional("description", a.Description)
+	t.Optional("status", a.Status)
+	t.Optional("stopped because", a.StopReason)
+	t.Row("version", fmt.Sprintf("%d, of %s", a.Version, cli.Moment(a.Updated)))
+	t.Optional("rowtime", a.Rowtime)
+	t.Optional("source", a.Source)
+	t.Optional("preprocessor", a.Preprocessor)
 	if a.Reference != nil {
 		t.Row("reference", a.Reference.Table+" from "+a.Reference.Object)
 	}
@@ -112,9 +105,7 @@ func printApp(w io.Writer, a *sqltext.Application, streams []*runnelv1.SqlStream
 		t.Row("output", o.Stream+" to "+o.Destination+" as "+o.Format)
 	}
 	if now := a.Activity; now != nil {
-		if now.Node != "" { // a single node has no name
-			t.Row("node", now.Node)
-		}
+		t.Optional("node", now.Node) // a single node has no name
 		t.Row("lag", cli.Took(time.Duration(now.LagMs)*time.Millisecond))
 		t.Row("read", fmt.Sprintf("%s, %.1f/s", cli.Plural(now.InputRecords, "record"), now.InputRate))
 		t.Row("written", fmt.Sprintf("%s, %.1f/s", cli.Plural(now.OutputRows, "row"), now.OutputRate))

@@ -3,6 +3,7 @@ package streamcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/captext"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
@@ -36,9 +38,7 @@ func newStreamDescribe(std cli.Stdio) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			for _, s := range shards {
-				view.Shards = append(view.Shards, viewOfShard(s))
-			}
+			view.Shards = lists.Map(shards, viewOfShard)
 		}
 		if r.JSON() {
 			return cli.PrintJSON(r.Out, view)
@@ -68,12 +68,7 @@ func describe(r *remote.Remote, v StreamView) error {
 	fmt.Fprintln(r.Out)
 	t = cli.NewTable(r.Out, "SHARD", "STATE", "HASH KEYS", "FROM", "OPENED", "CLOSED")
 	for _, s := range v.Shards {
-		var parents []string
-		for _, p := range []string{s.Parent, s.AdjacentParent} {
-			if p != "" {
-				parents = append(parents, p)
-			}
-		}
+		parents := slices.DeleteFunc([]string{s.Parent, s.AdjacentParent}, func(id string) bool { return id == "" })
 		t.Row(s.ID, s.State, s.StartHashKey+" to "+s.EndHashKey, strings.Join(parents, " + "), s.Opened, s.Closed)
 	}
 	return t.Flush()

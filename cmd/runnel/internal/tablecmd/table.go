@@ -168,9 +168,7 @@ func (v *tableView) print(std cli.Stdio) error {
 	if v.DeletionProtection {
 		t.Row("deletion protection", "on")
 	}
-	if v.TTLAttribute != "" {
-		t.Row("time to live", v.TTLAttribute)
-	}
+	t.Optional("time to live", v.TTLAttribute)
 	if to := v.Destination; to != nil {
 		t.Row("change capture", "to stream "+to.Stream+": "+cmp.Or(to.Problems, cli.Plural(to.Backlog, "record")+" waiting"))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
@@ -28,10 +29,7 @@ type topCmd struct {
 // Command returns "runnel top".
 func Command(std cli.Stdio) *cobra.Command {
 	t := &topCmd{Remote: remote.New(std, remote.Cluster, "table", "json")}
-	orders := make([]string, len(Orders))
-	for i, o := range Orders {
-		orders[i] = string(o)
-	}
+	orders := lists.Map(Orders, func(o Order) string { return string(o) })
 	s := t.Settings
 	s.Add(config.Setting{Name: "admin", Usage: "admin `ADDRESS` of a standalone node; the addresses of a cluster's nodes are discovered automatically", Default: "127.0.0.1:7071", Parse: config.Address(&t.admin)})
 	s.Add(config.Setting{Name: "every", Usage: "`DURATION` between samples", Default: "2s", Parse: config.Duration(&t.every, 100*time.Millisecond, time.Hour)})

@@ -1,6 +1,7 @@
 package top
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -104,10 +105,7 @@ func (v *View) shardLines() []string {
 	out := []string{"", fmt.Sprintf("%-*s %7s %-8s %5s %9s %8s %9s %9s  %s", wide, "SHARD OF", "NUMBER", "LEADER", "USED", "PUT/S", "MIB/S", "READ/S", "THROTTLED", "LAG")}
 	for i := range v.Shards {
 		s := &v.Shards[i]
-		leader := short(s.Leader)
-		if leader == "" {
-			leader = "NONE"
-		}
+		leader := cmp.Or(short(s.Leader), "NONE")
 		out = append(out, fmt.Sprintf("%-*s %7s %-8s %4.0f%% %s  %s", wide, s.Stream, number(s.ID), leader, 100*s.Used, s.columns(), s.Lag))
 	}
 	return out

@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/scrape"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -42,10 +43,7 @@ func Take(ctx context.Context, c Cluster, alone string, now func() time.Time) (L
 	case err != nil:
 		return Look{}, err
 	}
-	addrs := make([]string, len(t.Nodes))
-	for i, n := range t.Nodes {
-		addrs[i] = n.Admin
-	}
+	addrs := lists.Map(t.Nodes, func(n client.ClusterNode) string { return n.Admin })
 	answers := scrape.All(ctx, patience, addrs)
 	if ctx.Err() != nil {
 		return Look{}, context.Cause(ctx)
