@@ -142,12 +142,8 @@ func applyInput(to *convert.Input, r shape.Struct) error {
 	}
 	x := d.Inner("OpenXJsonSerDe")
 	to.Dots, to.CaseSensitive = x.Bool("ConvertDotsInJsonKeysToUnderscores"), x.Has("CaseInsensitive") && !x.Bool("CaseInsensitive")
-	entries := x.Get("ColumnToJsonKeyMappings").Items
-	for i := 0; i+1 < len(entries); i += 2 {
-		if to.Keys == nil {
-			to.Keys = map[string]string{}
-		}
-		to.Keys[string(entries[i].Bytes)] = string(entries[i+1].Bytes)
+	if keys := shapes.TextMap(x.Get("ColumnToJsonKeyMappings")); len(keys) > 0 {
+		to.Keys = keys
 	}
 	return nil
 }
@@ -229,11 +225,7 @@ func describeConversion(o shape.Out, b *definition.S3) {
 	o.Struct("DataFormatConversionConfiguration", func(o shape.Out) {
 		o.Bool("Enabled", b.Conversion != nil)
 		o.Struct("SchemaConfiguration", func(o shape.Out) {
-			for _, m := range []struct{ name, value string }{
-				{"RoleARN", c.Role}, {"CatalogId", c.CatalogID}, {"DatabaseName", c.Database}, {"TableName", c.Table}, {"Region", c.Region}, {"VersionId", c.Version},
-			} {
-				shapes.WriteText(o, m.name, m.value)
-			}
+			describeTexts(o, "RoleARN", c.Role, "CatalogId", c.CatalogID, "DatabaseName", c.Database, "TableName", c.Table, "Region", c.Region, "VersionId", c.Version)
 		})
 		o.Struct("InputFormatConfiguration", func(o shape.Out) { o.Struct("Deserializer", func(o shape.Out) { describeInput(o, &c.Input) }) })
 		if c.Output.Format != "" {

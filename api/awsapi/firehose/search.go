@@ -1,6 +1,7 @@
 package firehose
 
 import (
+	"cmp"
 	"net/url"
 
 	"github.com/runnel-io/runnel/api/awsapi"
@@ -146,10 +147,7 @@ func describeSearch(o shape.Out, d *definition.Definition) {
 	o.Text("IndexName", to.Index)
 	if to.Service != definition.OpenSearchServerless {
 		shapes.WriteText(o, "TypeName", to.Type)
-		rotation, ids := to.Rotation, recordIDs
-		if rotation == "" {
-			rotation = noRotation
-		}
+		rotation, ids := cmp.Or(to.Rotation, noRotation), recordIDs
 		if to.NoIDs {
 			ids = noIDs
 		}

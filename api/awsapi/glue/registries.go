@@ -42,7 +42,7 @@ func (s service) createRegistry() awsapi.Operation {
 				return nil, err
 			}
 			return reply(map[string]any{
-				"RegistryName": made.Name, "RegistryArn": catalog.RegistryARN(r.Caller.Realm, made.Name), "Description": said(made.Description), "Tags": made.Tags,
+				"RegistryName": made.Name, "RegistryArn": catalog.RegistryARN(r.Caller.Realm, made.Name), "Description": unlessEmpty(made.Description), "Tags": made.Tags,
 			})
 		},
 		Notes: []string{"An account can have up to 100 registries per region."},
@@ -51,7 +51,7 @@ func (s service) createRegistry() awsapi.Operation {
 
 func describeRegistry(r *awsapi.Request, one *catalog.Registry) map[string]any {
 	return map[string]any{
-		"RegistryName": one.Name, "RegistryArn": catalog.RegistryARN(r.Caller.Realm, one.Name), "Description": said(one.Description), "Status": available,
+		"RegistryName": one.Name, "RegistryArn": catalog.RegistryARN(r.Caller.Realm, one.Name), "Description": unlessEmpty(one.Description), "Status": available,
 		"CreatedTime": timeOf(one.CreateTime), "UpdatedTime": timeOf(max(one.CreateTime, one.UpdateTime)),
 	}
 }
@@ -76,16 +76,12 @@ func (s service) updateRegistry() awsapi.Operation {
 		Name: "UpdateRegistry", Doc: "Replaces the description of a registry.",
 		Input:  shapes.Structure("UpdateRegistryInput", shapes.Required("RegistryId", registryID, "the registry"), shapes.Required("Description", text, "the new description")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: registryARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			name, err := registryOf(r)
-			if err == nil {
-				err = s.catalog.UpdateRegistry(ctx, r.Caller.Realm, name, r.Text("Description"))
-			}
-			if err != nil {
+		Handle: shapes.On(registryOf, func(ctx context.Context, r *awsapi.Request, name string) (shape.Reply, error) {
+			if err := s.catalog.UpdateRegistry(ctx, r.Caller.Realm, name, r.Text("Description")); err != nil {
 				return nil, err
 			}
 			return reply(map[string]any{"RegistryName": name, "RegistryArn": catalog.RegistryARN(r.Caller.Realm, name)})
-		},
+		}),
 	}
 }
 

@@ -2,6 +2,7 @@ package glue
 
 import (
 	"bytes"
+	"context"
 	"regexp"
 	"time"
 
@@ -80,16 +81,19 @@ func schemaOf(r *awsapi.Request) (registry, name string, err error) {
 	return id.Text("RegistryName"), id.Text("SchemaName"), nil
 }
 
+// onSchema is like shapes.On, for an operation on the schema that SchemaId names.
+func onSchema(handle func(ctx context.Context, r *awsapi.Request, registry, name string) (shape.Reply, error)) func(context.Context, *awsapi.Request) (shape.Reply, error) {
+	return func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+		registry, name, err := schemaOf(r)
+		if err != nil {
+			return nil, err
+		}
+		return handle(ctx, r, registry, name)
+	}
+}
+
 // timeOf is a time as the registry tells it, which is text.
 func timeOf(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
-
-// said is a text, or nothing if it is empty.
-func said(text string) any {
-	if text == "" {
-		return nil
-	}
-	return text
-}
 
 func takeTags(r *awsapi.Request, into *map[string]string) error {
 	if !r.Has("Tags") {

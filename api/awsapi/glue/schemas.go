@@ -85,7 +85,7 @@ func describeSchema(r *awsapi.Request, one *catalog.Schema) map[string]any {
 func summary(r *awsapi.Request, one *catalog.Schema) map[string]any {
 	return map[string]any{
 		"RegistryName": one.Registry, "SchemaName": one.Name, "SchemaArn": catalog.SchemaARN(r.Caller.Realm, one.Registry, one.Name),
-		"Description": said(one.Description), "SchemaStatus": available, "CreatedTime": timeOf(one.CreateTime), "UpdatedTime": timeOf(one.UpdateTime),
+		"Description": unlessEmpty(one.Description), "SchemaStatus": available, "CreatedTime": timeOf(one.CreateTime), "UpdatedTime": timeOf(one.UpdateTime),
 	}
 }
 
@@ -94,17 +94,13 @@ func (s service) getSchema() awsapi.Operation {
 		Name: "GetSchema", Doc: "Returns a schema, without its definitions.",
 		Input:  shapes.Structure("GetSchemaInput", shapes.Required("SchemaId", schemaID, "the schema")),
 		Errors: []string{codeEntityNotFound}, Resource: schemaARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			registry, name, err := schemaOf(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: onSchema(func(ctx context.Context, r *awsapi.Request, registry, name string) (shape.Reply, error) {
 			found, err := s.catalog.Schema(ctx, r.Caller.Realm, registry, name)
 			if err != nil {
 				return nil, err
 			}
 			return reply(describeSchema(r, &found))
-		},
+		}),
 	}
 }
 
@@ -117,11 +113,7 @@ func (s service) updateSchema() awsapi.Operation {
 			shapes.Optional("Description", text, "the new description"),
 		),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: schemaARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			registry, name, err := schemaOf(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: onSchema(func(ctx context.Context, r *awsapi.Request, registry, name string) (shape.Reply, error) {
 			u := catalog.SchemaUpdate{Compatibility: catalog.Compatibility(r.Text("Compatibility"))}
 			if description := r.Text("Description"); r.Has("Description") {
 				u.Description = &description
@@ -137,7 +129,7 @@ func (s service) updateSchema() awsapi.Operation {
 				return nil, err
 			}
 			return reply(map[string]any{"RegistryName": registry, "SchemaName": name, "SchemaArn": catalog.SchemaARN(r.Caller.Realm, registry, name)})
-		},
+		}),
 	}
 }
 
@@ -179,16 +171,12 @@ func (s service) deleteSchema() awsapi.Operation {
 		Name: "DeleteSchema", Doc: "Deletes a schema and its versions.",
 		Input:  shapes.Structure("DeleteSchemaInput", shapes.Required("SchemaId", schemaID, "the schema")),
 		Errors: []string{codeEntityNotFound, codeConcurrentModification}, Resource: schemaARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			registry, name, err := schemaOf(r)
-			if err == nil {
-				err = s.catalog.DeleteSchema(ctx, r.Caller.Realm, registry, name)
-			}
-			if err != nil {
+		Handle: onSchema(func(ctx context.Context, r *awsapi.Request, registry, name string) (shape.Reply, error) {
+			if err := s.catalog.DeleteSchema(ctx, r.Caller.Realm, registry, name); err != nil {
 				return nil, err
 			}
 			return reply(map[string]any{"SchemaName": name, "SchemaArn": catalog.SchemaARN(r.Caller.Realm, registry, name), "Status": deleting})
-		},
+		}),
 	}
 }
 

@@ -16,17 +16,13 @@ func (s service) registerVersion() awsapi.Operation {
 		Name: "RegisterSchemaVersion", Doc: "Adds a version to a schema, or returns the existing version that has the same definition.",
 		Input:  shapes.Structure("RegisterSchemaVersionInput", shapes.Required("SchemaId", schemaID, "the schema"), shapes.Required("SchemaDefinition", definition, "the version")),
 		Errors: []string{codeEntityNotFound, codeNumberLimitExceeded, codeConcurrentModification}, Resource: schemaARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			registry, name, err := schemaOf(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: onSchema(func(ctx context.Context, r *awsapi.Request, registry, name string) (shape.Reply, error) {
 			made, err := s.catalog.RegisterSchema(ctx, r.Caller.Realm, registry, name, r.Text("SchemaDefinition"))
 			if err != nil {
 				return nil, err
 			}
 			return reply(map[string]any{"SchemaVersionId": made.ID, "VersionNumber": made.Number, "Status": available})
-		},
+		}),
 		Notes: []string{"An incompatible definition is rejected with InvalidInputException, which gives the reason. No version ever has the status FAILURE."},
 	}
 }
@@ -100,17 +96,13 @@ func (s service) getByDefinition() awsapi.Operation {
 		Name: "GetSchemaByDefinition", Doc: "Returns the schema version that has the given definition.",
 		Input:  shapes.Structure("GetSchemaByDefinitionInput", shapes.Required("SchemaId", schemaID, "the schema"), shapes.Required("SchemaDefinition", definition, "the definition; white space is ignored")),
 		Errors: []string{codeEntityNotFound}, Resource: schemaARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			registry, name, err := schemaOf(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: onSchema(func(ctx context.Context, r *awsapi.Request, registry, name string) (shape.Reply, error) {
 			found, err := s.catalog.FindDefinition(ctx, r.Caller.Realm, registry, name, r.Text("SchemaDefinition"))
 			if err != nil {
 				return nil, err
 			}
 			return reply(describeVersion(r, &found))
-		},
+		}),
 	}
 }
 
@@ -124,11 +116,7 @@ func (s service) listVersions() awsapi.Operation {
 		Name: "ListSchemaVersions", Doc: "Lists the versions of a schema, oldest first.",
 		Input:  shapes.Structure("ListSchemaVersionsInput", append([]shape.Member{shapes.Required("SchemaId", schemaID, "the schema")}, paging(most)...)...),
 		Errors: []string{codeEntityNotFound}, Resource: schemaARN,
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			registry, name, err := schemaOf(r)
-			if err != nil {
-				return nil, err
-			}
+		Handle: onSchema(func(ctx context.Context, r *awsapi.Request, registry, name string) (shape.Reply, error) {
 			found, err := s.catalog.Schema(ctx, r.Caller.Realm, registry, name)
 			if err != nil {
 				return nil, err
@@ -143,6 +131,6 @@ func (s service) listVersions() awsapi.Operation {
 					"CreatedTime": timeOf(v.CreateTime),
 				}
 			})
-		},
+		}),
 	}
 }

@@ -1,6 +1,7 @@
 package kinesis
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/runnel-io/runnel/api/awsapi"
@@ -131,10 +132,7 @@ func describeToS3(o shape.Out, d *definition.Definition) {
 		o.Text("BucketARN", awsarn.S3+to.Bucket)
 		o.Text("ExpectedBucketOwner", to.Owner)
 		shapes.WriteText(o, "OutputKeyTemplate", to.KeyTemplate)
-		class, compression := to.Class, string(to.Compression)
-		if class == "" {
-			class = defaultClass
-		}
+		class, compression := cmp.Or(to.Class, defaultClass), string(to.Compression)
 		if to.Compression == pack.None {
 			compression = noCompression
 		}
@@ -152,10 +150,6 @@ func applyChannelLogging(to *definition.Channel, name string, r *awsapi.Request)
 	to.Logging.Enabled = logs.Bool("Enabled")
 	shapes.ReadText(logs, "LogGroupName", &to.Logging.Group)
 	shapes.ReadText(logs, "LogStreamName", &to.Logging.Stream)
-	if to.Logging.Group == "" {
-		to.Logging.Group = "/aws/kinesis/" + name + "/" + to.ID
-	}
-	if to.Logging.Stream == "" {
-		to.Logging.Stream = "DestinationDelivery"
-	}
+	to.Logging.Group = cmp.Or(to.Logging.Group, "/aws/kinesis/"+name+"/"+to.ID)
+	to.Logging.Stream = cmp.Or(to.Logging.Stream, "DestinationDelivery")
 }
