@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/bucketclaim"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -174,10 +175,7 @@ func (s *bucketServer) ListObjects(ctx context.Context, req *runnelv1.ListObject
 	if err != nil {
 		return nil, s.status(ctx, err)
 	}
-	resp := &runnelv1.ListObjectsResponse{Next: page.Next, Epoch: page.Epoch}
-	for _, o := range page.Objects {
-		resp.Entries = append(resp.Entries, summaryOf(o))
-	}
+	resp := &runnelv1.ListObjectsResponse{Entries: lists.Map(page.Objects, summaryOf), Next: page.Next, Epoch: page.Epoch}
 	for _, prefix := range page.Prefixes {
 		resp.Entries = append(resp.Entries, &runnelv1.ObjectSummary{Key: prefix, Folder: true})
 	}

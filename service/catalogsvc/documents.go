@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -58,10 +59,7 @@ func (d documents) Get(ctx context.Context, name string) ([]byte, uint32, error)
 	return found.Value, found.Version, err
 }
 
-func (d documents) Values(ctx context.Context, prefix string) (values [][]byte, err error) {
+func (d documents) Values(ctx context.Context, prefix string) ([][]byte, error) {
 	found, err := d.broker.Documents(ctx, prefix)
-	for _, one := range found {
-		values = append(values, one.Value)
-	}
-	return values, err
+	return lists.Map(found, func(one *broker.Document) []byte { return one.Value }), err
 }

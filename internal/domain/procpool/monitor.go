@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/sandbox"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 const (
@@ -85,10 +86,7 @@ func (pool *Pool) tendIdle() (processes []*process, active bool) {
 }
 
 func (pool *Pool) enforceAll(processes []*process) {
-	children := make([]*sandbox.Process, len(processes))
-	for i, p := range processes {
-		children[i] = p.child
-	}
+	children := lists.Map(processes, func(p *process) *sandbox.Process { return p.child })
 	for i, usage := range sandbox.Measure(children) {
 		pool.enforce(processes[i], usage)
 	}

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -112,8 +113,5 @@ func (p Partition) List(ctx context.Context, prefix []byte, page Page) (items []
 // Names is like List, but returns only the keys.
 func (p Partition) Names(ctx context.Context, prefix []byte, page Page) (names []string, next string, err error) {
 	items, next, err := p.List(ctx, prefix, page)
-	for _, item := range items {
-		names = append(names, string(item.Key))
-	}
-	return names, next, err
+	return lists.Map(items, func(item kv.Item) string { return string(item.Key) }), next, err
 }

@@ -25,6 +25,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/tags"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/kvdoc"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
@@ -130,10 +131,7 @@ func (d Definition[T]) Among(items []kv.Item) (all []*T, _ error) {
 		if !bytes.HasPrefix(item.Key, []byte(d.Kind+"/")) {
 			continue
 		}
-		var rows []kv.Item
-		for _, key := range d.rowKeys(item.Key) {
-			rows = append(rows, byKey[string(key)])
-		}
+		rows := lists.Map(d.rowKeys(item.Key), func(key []byte) kv.Item { return byKey[string(key)] })
 		v, err := d.decode(rows)
 		if err != nil {
 			return nil, err

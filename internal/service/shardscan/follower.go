@@ -40,6 +40,8 @@ type followed struct {
 	ended    bool            // nothing follows the buffer
 }
 
+func (s *followed) place() broker.Place { return broker.Place{Shard: s.id, Next: s.next} }
+
 // headMs returns the least arrival time that the shard's next record can have.
 func (s *followed) headMs() int64 {
 	if len(s.buffer) > 0 {
@@ -222,7 +224,7 @@ func (f *Follower[R]) fetch(ctx context.Context) error {
 }
 
 func (f *Follower[R]) fetchShard(ctx context.Context, s *followed) error {
-	p, err := f.Broker.ReadShard(ctx, broker.Place{Shard: s.id, Next: s.next}, f.Offsets.SinceMs, max(f.BufferBytes/len(f.shards), 1))
+	p, err := f.Broker.ReadShard(ctx, s.place(), f.Offsets.SinceMs, max(f.BufferBytes/len(f.shards), 1))
 	if stream.CodeOf(err) == stream.CodeNotFound {
 		if sh, _ := f.stream.Shard(s.id.Index); sh.Phase == metadata.Closed {
 			s.readable, s.ended = false, true // it has expired

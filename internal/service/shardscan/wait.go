@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 const (
@@ -45,11 +46,7 @@ func (f *Follower[R]) wait(ctx context.Context, untilMs int64, deadline time.Tim
 	f.records = nil // they pin their blocks
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	places := make([]broker.Place, len(f.shards))
-	for i, s := range f.shards {
-		places[i] = broker.Place{Shard: s.id, Next: s.next}
-	}
-	Await(ctx, f.Broker, f.stream.Name, places...)
+	Await(ctx, f.Broker, f.stream.Name, lists.Map(f.shards, (*followed).place)...)
 	return nil
 }
 
@@ -82,10 +79,7 @@ func (f *Follower[R]) poll(ctx context.Context, untilMs int64, timeout time.Dura
 			if first {
 				defer cancel()
 			}
-			req := broker.ProgressRequest{Group: group, UntilMs: untilMs, WaitMs: timeout.Milliseconds()}
-			for _, s := range shards {
-				req.Places = append(req.Places, broker.Place{Shard: s.id, Next: s.next})
-			}
+			req := broker.ProgressRequest{Group: group, Places: lists.Map(shards, (*followed).place), UntilMs: untilMs, WaitMs: timeout.Milliseconds()}
 			p, err := f.Broker.Progress(ctx, req)
 			if err != nil {
 				if first && ctx.Err() != nil {

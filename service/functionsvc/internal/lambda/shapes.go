@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 type members = []shape.Member
@@ -62,11 +63,8 @@ func nested(name string, parts ...members) shape.Member {
 	return shape.Member{Name: name, Shape: structure(name, parts...)}
 }
 
-func unsupported(s *shape.Shape, names ...string) (all members) {
-	for _, name := range names {
-		all = append(all, shapes.Unsupported(name, s))
-	}
-	return all
+func unsupported(s *shape.Shape, names ...string) members {
+	return lists.Map(names, func(name string) shape.Member { return shapes.Unsupported(name, s) })
 }
 
 func optionalText(in shape.Struct, name string) *string {

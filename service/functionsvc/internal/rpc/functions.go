@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
@@ -53,11 +54,7 @@ func (s *Server) ListFunctions(ctx context.Context, req *runnelv1.ListFunctionsR
 	if err != nil {
 		return nil, err
 	}
-	resp := &runnelv1.ListFunctionsResponse{Next: next, UploadsEnabled: s.Invoker.Enabled() == nil}
-	for _, f := range functions {
-		resp.Functions = append(resp.Functions, s.describe(f))
-	}
-	return resp, nil
+	return &runnelv1.ListFunctionsResponse{Functions: lists.Map(functions, s.describe), Next: next, UploadsEnabled: s.Invoker.Enabled() == nil}, nil
 }
 
 // DescribeFunction implements runnelv1.FunctionServiceServer.

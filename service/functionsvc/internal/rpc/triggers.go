@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
@@ -94,10 +95,7 @@ func (s *Server) ListTriggers(ctx context.Context, req *runnelv1.ListTriggersReq
 	all = slices.SortedStableFunc(slices.Values(all), func(a, b *mapping.Mapping) int {
 		return cmp.Or(cmp.Compare(a.Function.Name, b.Function.Name), cmp.Compare(a.StreamARN, b.StreamARN))
 	})
-	resp := &runnelv1.ListTriggersResponse{}
-	for _, m := range all {
-		resp.Triggers = append(resp.Triggers, triggerOf(m))
-	}
+	resp := &runnelv1.ListTriggersResponse{Triggers: lists.Map(all, triggerOf)}
 	if req.WithProgress {
 		s.addProgress(ctx, all[:min(len(all), maxProgressReads)], resp.Triggers)
 	}

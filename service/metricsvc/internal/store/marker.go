@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -54,20 +55,12 @@ func DecodeMarkers(b []byte) (markers []Marker, err error) {
 // and calls of the two must not overlap.
 func (s Store) SaveMarkers(ctx context.Context, write, remove []Marker) error {
 	for batch := range slices.Chunk(write, batchEntries) {
-		var txn kv.Txn
-		for _, m := range batch {
-			txn.Put = append(txn.Put, m.row())
-		}
-		if err := s.commitFenced(ctx, txn); err != nil {
+		if err := s.commitFenced(ctx, kv.Txn{Put: lists.Map(batch, Marker.row)}); err != nil {
 			return err
 		}
 	}
 	for batch := range slices.Chunk(remove, batchEntries) {
-		var txn kv.Txn
-		for _, m := range batch {
-			txn.Delete = append(txn.Delete, m.key())
-		}
-		if err := s.commitFenced(ctx, txn); err != nil {
+		if err := s.commitFenced(ctx, kv.Txn{Delete: lists.Map(batch, Marker.key)}); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	flatbuffers "github.com/google/flatbuffers/go"
+
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 // batchBytes is roughly the size of a record batch.
@@ -36,10 +38,7 @@ type Rows interface {
 // with the same columns succeeds.
 func Write(w io.Writer, columns []Column, rows Rows) (complete bool, err error) {
 	var size int // of the buffered values
-	vectors := make([]*vector, len(columns))
-	for i, c := range columns {
-		vectors[i] = newVector(c.Name, c.Type, &size)
-	}
+	vectors := lists.Map(columns, func(c Column) *vector { return newVector(c.Name, c.Type, &size) })
 	complete, err = true, writeSchema(w, vectors)
 	for end := false; !end && err == nil; {
 		row, readErr := rows.Next()

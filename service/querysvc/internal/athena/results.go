@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/querysvc/internal/execution"
 	"github.com/runnel-io/runnel/service/querysvc/internal/results"
 )
@@ -123,11 +124,7 @@ func (a *api) readRows(ctx context.Context, r *awsapi.Request, q *execution.Reco
 		} else if err != nil {
 			return err
 		}
-		row := make([][]byte, len(values))
-		for i, value := range values {
-			row[i] = bytes.Clone(value)
-		}
-		page.rows = append(page.rows, row)
+		page.rows = append(page.rows, lists.Map(values, bytes.Clone))
 	}
 	page.offset += rows.Offset()
 	page.more = page.offset < q.Result.Bytes

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/querysvc/internal/arrow"
 	"github.com/runnel-io/runnel/service/querysvc/internal/execution"
 	"github.com/runnel-io/runnel/service/querysvc/internal/results"
@@ -28,10 +29,7 @@ func (a *api) streamResults(ctx context.Context, w http.ResponseWriter, r *awsap
 	if err := admitReader(ctx, r, a.streamReaders); err != nil {
 		return err
 	}
-	var columns []arrow.Column
-	for _, c := range q.Result.Columns {
-		columns = append(columns, arrow.Column{Name: c.Name, Type: c.Type})
-	}
+	columns := lists.Map(q.Result.Columns, func(c execution.Column) arrow.Column { return arrow.Column{Name: c.Name, Type: c.Type} })
 	var measured window
 	for complete := false; !complete; {
 		measured = window{ctx: ctx}

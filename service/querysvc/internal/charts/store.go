@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/kvdoc"
 	"github.com/runnel-io/runnel/internal/service/resource"
 	"github.com/runnel-io/runnel/kv"
@@ -89,11 +90,7 @@ func (s *Store) List(ctx context.Context, realm stream.Realm) ([]Chart, error) {
 		return nil, err
 	}
 	slices.SortFunc(rows, func(a, b *chartRow) int { return cmp.Compare(a.Position, b.Position) })
-	all := make([]Chart, len(rows))
-	for i, row := range rows {
-		all[i] = row.Chart
-	}
-	return all, nil
+	return lists.Map(rows, func(row *chartRow) Chart { return row.Chart }), nil
 }
 
 func (s *Store) account(ctx context.Context, realm stream.Realm, txn *kv.Txn) (*accountRow, error) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb/internal/sqltext"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb/internal/trino"
 )
@@ -195,11 +196,7 @@ func (q *Query) Bind(tables []Relation) Relation {
 	}
 	sql.WriteString(q.sql)
 	if len(q.names) > 0 {
-		names := make([]string, len(q.names))
-		for i, name := range q.names {
-			names[i] = Identifier(name)
-		}
-		sql.WriteString(" AS result(" + strings.Join(names, ", ") + ")")
+		sql.WriteString(" AS result(" + strings.Join(lists.Map(q.names, Identifier), ", ") + ")")
 	}
 	slices.Sort(files)
 	return Relation{SQL: sql.String(), Files: slices.Compact(files), names: q.names, unordered: !q.ordered}

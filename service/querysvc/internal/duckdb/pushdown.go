@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb/internal/sqltext"
 )
 
@@ -197,10 +198,7 @@ func (p *pushdown) renameColumns(filter node, rename func([]string) []string) no
 				object[key] = clone(member)
 			}
 			if isColumn(value) {
-				var parts []any
-				for _, part := range rename(node(value).texts("column_names")) {
-					parts = append(parts, part)
-				}
+				parts := lists.Map(rename(node(value).texts("column_names")), func(part string) any { return part })
 				object["column_names"], ok = parts, ok && parts != nil
 			}
 			return object

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb/internal/sqltext"
 )
 
@@ -33,12 +34,7 @@ func (n node) list(key string) []any {
 	return list
 }
 
-func (n node) children(key string) (nodes []node) {
-	for _, item := range n.list(key) {
-		nodes = append(nodes, asNode(item))
-	}
-	return nodes
-}
+func (n node) children(key string) []node { return lists.Map(n.list(key), asNode) }
 
 func (n node) texts(key string) (texts []string) {
 	for _, item := range n.list(key) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/kvdoc"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
@@ -132,10 +133,7 @@ func (h history) clear(ctx context.Context, realm stream.Realm, group string) er
 		if len(ids) == 0 {
 			return err
 		}
-		var keys [][]byte
-		for _, id := range ids {
-			keys = append(keys, kvdoc.Key(kindRecord, realm, id))
-		}
+		keys := lists.Map(ids, func(id string) []byte { return kvdoc.Key(kindRecord, realm, id) })
 		items, err := h.Store.Lookup(ctx, h.Name, keys)
 		for _, item := range items {
 			if r, err := kvdoc.Decode[Record](item); err != nil {

@@ -3,6 +3,7 @@ package executor
 import (
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/querysvc/internal/metastore"
 )
 
@@ -59,10 +60,7 @@ func (r *run) send(result *metastore.Result, err error) error {
 	if err != nil {
 		return err
 	}
-	columns := make([]Column, len(result.Columns))
-	for i, name := range result.Columns {
-		columns[i] = Column{Name: name, Type: "VARCHAR", AthenaType: "varchar"}
-	}
+	columns := lists.Map(result.Columns, func(name string) Column { return Column{Name: name, Type: "VARCHAR", AthenaType: "varchar"} })
 	if err := r.sink.Columns(columns); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
@@ -96,11 +97,8 @@ func (r *run) insert(ctx context.Context, st *ddl.Insert) error {
 	return r.write(ctx, st.Query, to)
 }
 
-func namesOf(columns []catalog.Column) (names []string) {
-	for _, c := range columns {
-		names = append(names, strings.ToLower(c.Name))
-	}
-	return names
+func namesOf(columns []catalog.Column) []string {
+	return lists.Map(columns, func(c catalog.Column) string { return strings.ToLower(c.Name) })
 }
 
 // target is where the rows of a query go.

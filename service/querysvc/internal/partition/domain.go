@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/lib/joda"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/service/querysvc/internal/timepattern"
 )
@@ -57,11 +58,7 @@ func listed(list string) string {
 }
 
 func (c column) split(property string) []string {
-	parts := strings.Split(c.get(property), ",")
-	for i := range parts {
-		parts[i] = strings.TrimSpace(parts[i])
-	}
-	return parts
+	return lists.Map(strings.Split(c.get(property), ","), strings.TrimSpace)
 }
 
 // number reads a property that defaults to 1.

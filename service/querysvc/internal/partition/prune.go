@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 )
 
@@ -43,10 +44,7 @@ func Prune[T any](ctx context.Context, s *duckdb.Session, keys []Key, conjuncts 
 		if !slices.ContainsFunc(conjuncts, func(c duckdb.Conjunct) bool { return slices.Contains(c.Columns, key.Name) }) {
 			continue
 		}
-		values := make([]string, len(items))
-		for i, item := range items {
-			values[i] = value(item, k)
-		}
+		values := lists.Map(items, func(item T) string { return value(item, k) })
 		columns = append(columns, fmt.Sprintf("TRY_CAST(unnest(%s) AS %s) AS %s", List(values), key.Type, duckdb.Identifier(key.Name)))
 	}
 	var kept []T

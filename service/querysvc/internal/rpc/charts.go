@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/querysvc/internal/charts"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
@@ -39,11 +40,7 @@ func (s *Server) ListCharts(ctx context.Context, req *runnelv1.ListChartsRequest
 	if err != nil {
 		return nil, err
 	}
-	resp := &runnelv1.ListChartsResponse{}
-	for _, c := range all {
-		resp.Charts = append(resp.Charts, chartToProto(c))
-	}
-	return resp, nil
+	return &runnelv1.ListChartsResponse{Charts: lists.Map(all, chartToProto)}, nil
 }
 
 // DeleteChart implements runnelv1.QueryServiceServer.

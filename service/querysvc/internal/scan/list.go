@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
 	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
@@ -48,7 +49,7 @@ type file struct {
 }
 
 // folders returns the folders that can have rows for the query.
-func (s *scanner) folders(ctx context.Context) (folders []folder, err error) {
+func (s *scanner) folders(ctx context.Context) ([]folder, error) {
 	switch {
 	case len(s.keys) == 0:
 		return []folder{{partition.Partition{Location: s.Table.StorageDescriptor.Location}, s.format}}, nil
@@ -59,10 +60,7 @@ func (s *scanner) folders(ctx context.Context) (folders []folder, err error) {
 	projected, err := s.projection.Select(ctx, s.Session, s.Conjuncts, func(location string) (bool, error) {
 		return tree.mayHave(ctx, location)
 	})
-	for _, p := range projected {
-		folders = append(folders, folder{p, s.format})
-	}
-	return folders, err
+	return lists.Map(projected, func(p partition.Partition) folder { return folder{p, s.format} }), err
 }
 
 func (s *scanner) registeredFolders(ctx context.Context) ([]folder, error) {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/internal/service/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
@@ -20,10 +21,7 @@ import (
 
 // prepare gives each file a layout, and a path at which DuckDB can read it.
 func (s *scanner) prepare(ctx context.Context, files []*file) error {
-	objects := make([]lake.Object, len(files))
-	for i, f := range files {
-		objects[i] = f.Object
-	}
+	objects := lists.Map(files, func(f *file) lake.Object { return f.Object })
 	paths, err := s.Lake.Local(ctx, objects, lake.Scratch{Dir: s.Session.Dir(), Reserve: s.Session.Reserve})
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
 	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
@@ -43,10 +44,7 @@ func (s *scanner) pruneFiles(ctx context.Context, files []*file) ([]*file, error
 	if len(constants) == len(s.keys) {
 		return files, nil
 	}
-	var keys []partition.Key
-	for _, c := range constants {
-		keys = append(keys, c.Key)
-	}
+	keys := lists.Map(constants, func(c constant) partition.Key { return c.Key })
 	return partition.Prune(ctx, s.Session, keys, s.Conjuncts, files, func(f *file, key int) string { return constants[key].value(f) })
 }
 
@@ -96,10 +94,7 @@ func (s *scanner) stored() (columns []partition.Key) {
 }
 
 func (s *scanner) selectNothing() string {
-	var list []string
-	for _, c := range s.stored() {
-		list = append(list, typed("NULL", c))
-	}
+	list := lists.Map(s.stored(), func(c partition.Key) string { return typed("NULL", c) })
 	for _, c := range s.constants() {
 		list = append(list, typed("NULL", c.Key))
 	}
@@ -107,17 +102,10 @@ func (s *scanner) selectNothing() string {
 }
 
 func (s *scanner) selectFiles(ctx context.Context, files []*file) (string, error) {
-	collect := func(value func(*file) string) []string {
-		values := make([]string, len(files))
-		for i, f := range files {
-			values[i] = value(f)
-		}
-		return values
-	}
 	fields := s.neededFields(files[0].layout)
 	rows, err := files[0].folder.format.Select(fields, serde.Source{
 		Layout:    files[0].layout,
-		Files:     partition.List(collect(func(f *file) string { return f.path })),
+		Files:     partition.List(lists.Map(files, func(f *file) string { return f.path })),
 		Lenient:   s.Lenient || strings.EqualFold(s.Table.Parameters[lenientProperty], "true"),
 		FoldsKeys: !isVersion1(s.Session),
 		Zoned:     s.zoned(ctx, files),
@@ -134,7 +122,7 @@ func (s *scanner) selectFiles(ctx context.Context, files []*file) (string, error
 		}
 	}
 	for _, c := range s.constants() {
-		list = append(list, typed(byFile(collect(c.value), 0), c.Key))
+		list = append(list, typed(byFile(lists.Map(files, c.value), 0), c.Key))
 	}
 	return "SELECT " + strings.Join(list, ", ") + " FROM (" + rows + ")", nil
 }

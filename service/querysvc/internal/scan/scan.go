@@ -17,6 +17,7 @@ import (
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/internal/service/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
@@ -156,9 +157,7 @@ func parseTable(in *catalog.TableInput) (*table, error) {
 	if _, err := format.Select(t.fields, serde.Source{Layout: serde.Layout{Kind: format.Kind}, FoldsKeys: true}); err != nil {
 		return nil, invalid("%v", err)
 	}
-	for _, f := range t.fields {
-		t.names = append(t.names, strings.ToLower(f.Name))
-	}
+	t.names = lists.Map(t.fields, func(f hive.Field) string { return strings.ToLower(f.Name) })
 	t.numericKeys = serde.NumericKeys(t.fields)
 	t.types = sha256.Sum256([]byte(serde.TypeSQL(&hive.Type{Kind: hive.Struct, Fields: t.fields})))
 	keys, err := serde.ParseColumns(in.PartitionKeys)

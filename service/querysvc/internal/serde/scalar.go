@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 )
 
@@ -115,9 +116,6 @@ func (b *builder) timestamp(v string) string {
 	if !b.millis {
 		micros = fmt.Sprintf(epochSQL, v, scaled(1_000_000), micros)
 	}
-	var attempts []string
-	for _, format := range b.timeFormats {
-		attempts = append(attempts, inUTC("try_strptime("+v+", "+duckdb.Literal(format)+")"))
-	}
+	attempts := lists.Map(b.timeFormats, func(format string) string { return inUTC("try_strptime(" + v + ", " + duckdb.Literal(format) + ")") })
 	return "coalesce(" + strings.Join(append(attempts, fmt.Sprintf(timestampSQL, v, micros)), ", ") + ")"
 }
