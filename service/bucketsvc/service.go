@@ -56,18 +56,15 @@ func (s *Service) Register(r *service.Registry) (err error) {
 }
 
 func storeMetrics(objects *store.Store) prometheus.Collector {
-	return &metric.Collector[*store.Store]{
-		Items: func(yield func(*store.Store, ...string)) { yield(objects) },
-		Metrics: []metric.Scraped[*store.Store]{
-			metric.Gauge("runnel_bucket_available_bytes", "Bytes that can still be uploaded to buckets before the disk's reserve is reached.", nil,
-				func(s *store.Store) float64 {
-					available, _ := s.Available() // 0 if the disk cannot be asked, and uploads then fail too
-					return float64(available)
-				}),
-			metric.Counter("runnel_bucket_index_builds_total", "Times that a large folder was scanned and sorted for a listing.", nil,
-				func(s *store.Store) float64 { return float64(s.IndexBuilds()) }),
-		},
-	}
+	return metric.Of(func() *store.Store { return objects },
+		metric.Gauge("runnel_bucket_available_bytes", "Bytes that can still be uploaded to buckets before the disk's reserve is reached.", nil,
+			func(s *store.Store) float64 {
+				available, _ := s.Available() // 0 if the disk cannot be asked, and uploads then fail too
+				return float64(available)
+			}),
+		metric.Counter("runnel_bucket_index_builds_total", "Times that a large folder was scanned and sorted for a listing.", nil,
+			func(s *store.Store) float64 { return float64(s.IndexBuilds()) }),
+	)
 }
 
 // Run implements service.Service. It removes what crashes and abandoned uploads leave behind.

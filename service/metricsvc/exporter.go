@@ -132,17 +132,14 @@ func labelName(dimension string) string {
 
 // ownMetrics describes the service itself.
 func (s *metrics) ownMetrics() prometheus.Collector {
-	return &metric.Collector[*Recorder]{
-		Items: func(yield func(*Recorder, ...string)) { yield(s.local) },
-		Metrics: []metric.Scraped[*Recorder]{
-			metric.Gauge("runnel_cloudwatch_memory_bytes", "Memory that holds CloudWatch metrics.", nil,
-				func(r *Recorder) float64 { return float64(r.builtIn.Status().Bytes + r.custom.Status().Bytes) }),
-			metric.Gauge("runnel_cloudwatch_unsaved_data", "Data of custom metrics that a crash of this node would lose.", nil,
-				func(r *Recorder) float64 { return float64(r.custom.Status().Unsaved) }),
-			metric.Counter("runnel_cloudwatch_dropped_data_total", "Data discarded early for lack of memory.", nil,
-				func(r *Recorder) float64 { return float64(r.dropped.Load()) }),
-			metric.Counter("runnel_cloudwatch_unexported_data_total", "Data of custom metrics that are stored but exceed the limits of /metrics.", nil,
-				func(*Recorder) float64 { return float64(s.exporter.omitted.Load()) }),
-		},
-	}
+	return metric.Of(func() *Recorder { return s.local },
+		metric.Gauge("runnel_cloudwatch_memory_bytes", "Memory that holds CloudWatch metrics.", nil,
+			func(r *Recorder) float64 { return float64(r.builtIn.Status().Bytes + r.custom.Status().Bytes) }),
+		metric.Gauge("runnel_cloudwatch_unsaved_data", "Data of custom metrics that a crash of this node would lose.", nil,
+			func(r *Recorder) float64 { return float64(r.custom.Status().Unsaved) }),
+		metric.Counter("runnel_cloudwatch_dropped_data_total", "Data discarded early for lack of memory.", nil,
+			func(r *Recorder) float64 { return float64(r.dropped.Load()) }),
+		metric.Counter("runnel_cloudwatch_unexported_data_total", "Data of custom metrics that are stored but exceed the limits of /metrics.", nil,
+			func(*Recorder) float64 { return float64(s.exporter.omitted.Load()) }),
+	)
 }

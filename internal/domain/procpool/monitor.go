@@ -37,10 +37,7 @@ func (pool *Pool) wakeMonitor() {
 		pool.monitoring = true
 		pool.work.Go(supervise.Func(pool.closing, func() { supervise.Loop(pool.closing, func(context.Context) { pool.monitor() }) }))
 	}
-	select {
-	case pool.resumed <- struct{}{}:
-	default:
-	}
+	pool.resumed.Notify()
 }
 
 // monitor enforces limits, and suspends and stops idle processes. It returns when no process is left.

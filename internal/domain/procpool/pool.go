@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/runtimes"
 	"github.com/runnel-io/runnel/internal/domain/sandbox"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 )
 
 // Pool runs functions. It is safe for concurrent use.
@@ -32,7 +33,7 @@ type Pool struct {
 	closing   context.Context
 	cancel    context.CancelFunc // called under mu, so that no work is added afterwards
 	work      sync.WaitGroup
-	resumed   chan struct{} // wakes the monitor
+	resumed   wake.Signal // wakes the monitor
 
 	mu         sync.Mutex
 	processes  []*process // all that run
@@ -68,7 +69,7 @@ func New(cfg Config) (*Pool, error) {
 		cfg.DeniedPorts = func() []uint16 { return nil }
 	}
 	pool := &Pool{
-		cfg: cfg, confined: true, runtimes: table, workspace: workspace{dir: cfg.Dir}, resumed: make(chan struct{}, 1),
+		cfg: cfg, confined: true, runtimes: table, workspace: workspace{dir: cfg.Dir}, resumed: wake.New(),
 		limits: limits{
 			initTime: time.Minute, suspendAfter: time.Second, stopAfter: idleTimeout, threads: 1024, outputBytes: 16 << 20,
 			checkViews: sandbox.CheckViews,

@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/logsink"
 	"github.com/runnel-io/runnel/internal/domain/sandbox"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 )
 
 // NewUnconfined returns a pool whose processes have all rights of the node's user. It runs each
@@ -18,7 +19,7 @@ import (
 // The service that ctx belongs to receives the panics of background work.
 func NewUnconfined(ctx context.Context, output logsink.Sink) *Pool {
 	pool := &Pool{
-		cfg: Config{Output: output}, resumed: make(chan struct{}, 1),
+		cfg: Config{Output: output}, resumed: wake.New(),
 		limits:    limits{initTime: math.MaxInt64, stopAfter: idleTimeout, outputBytes: math.MaxInt},
 		admission: admission{limit: load{math.MaxInt / 4, math.MaxInt64}, queues: make(map[string]*queue)},
 	}

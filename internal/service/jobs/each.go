@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -49,7 +50,7 @@ type Job struct {
 // between its attempts. The loop returns once all workers have.
 func Each[T any](o Owner, watch func(context.Context, func([]T)), jobOf func(T) *Job) func(context.Context) {
 	return func(ctx context.Context) {
-		p := &pool{owner: o, workers: map[string]worker{}, wake: make(chan struct{}, 1)}
+		p := &pool{owner: o, workers: map[string]worker{}, wake: wake.New()}
 		defer p.running.Wait()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -64,7 +65,7 @@ func Each[T any](o Owner, watch func(context.Context, func([]T)), jobOf func(T) 
 					}
 				}
 				p.jobs.Store(&all)
-				p.notify()
+				p.wake.Notify()
 			})
 		}))
 		p.run(ctx)
@@ -75,7 +76,7 @@ func Each[T any](o Owner, watch func(context.Context, func([]T)), jobOf func(T) 
 type pool struct {
 	owner   Owner
 	jobs    atomic.Pointer[[]*Job] // of all nodes
-	wake    chan struct{}
+	wake    wake.Signal
 	workers map[string]worker // by ID; only run uses it
 	running sync.WaitGroup
 }
@@ -85,13 +86,6 @@ type worker struct {
 	version int64
 	stop    context.CancelFunc
 	done    chan struct{}
-}
-
-func (p *pool) notify() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
 }
 
 func (p *pool) run(ctx context.Context) {
@@ -137,7 +131,7 @@ func (p *pool) start(ctx context.Context, j *Job) worker {
 		supervise.Loop(ctx, func(ctx context.Context) { j.fresh().complete(ctx) })
 		<-ctx.Done() // until the list shows the result, so that the job is not run again
 		close(w.done)
-		p.notify()
+		p.wake.Notify()
 	}))
 	return w
 }

@@ -41,16 +41,13 @@ func (m metrics) forget(function string) {
 // RegisterMetrics exports the metrics of invocations and of the runner.
 func (v *Invoker) RegisterMetrics(r prometheus.Registerer) {
 	m := v.metrics
-	r.MustRegister(m.invocations, m.duration, m.pendingEvents, m.droppedEvents, &metric.Collector[procpool.Stats]{
-		Items: func(yield func(procpool.Stats, ...string)) { yield(v.cfg.Runner.Stats()) },
-		Metrics: []metric.Scraped[procpool.Stats]{
-			metric.Gauge("runnel_function_busy_processes", "Function processes that handle an invocation.", nil, func(s procpool.Stats) float64 { return float64(s.Busy) }),
-			metric.Gauge("runnel_function_idle_processes", "Function processes that wait for an invocation.", nil, func(s procpool.Stats) float64 { return float64(s.Idle) }),
-			metric.Gauge("runnel_function_waiting_invocations", "Invocations that wait for a process.", nil, func(s procpool.Stats) float64 { return float64(s.Waiting) }),
-			metric.Gauge("runnel_function_reserved_memory_bytes", "Sum of the memory sizes of the function processes.", nil, func(s procpool.Stats) float64 { return float64(s.MemoryBytes) }),
-			metric.Gauge("runnel_function_cache_bytes", "Disk space of unpacked code.", nil, func(s procpool.Stats) float64 { return float64(s.CacheBytes) }),
-		},
-	})
+	r.MustRegister(m.invocations, m.duration, m.pendingEvents, m.droppedEvents, metric.Of(v.cfg.Runner.Stats,
+		metric.Gauge("runnel_function_busy_processes", "Function processes that handle an invocation.", nil, func(s procpool.Stats) float64 { return float64(s.Busy) }),
+		metric.Gauge("runnel_function_idle_processes", "Function processes that wait for an invocation.", nil, func(s procpool.Stats) float64 { return float64(s.Idle) }),
+		metric.Gauge("runnel_function_waiting_invocations", "Invocations that wait for a process.", nil, func(s procpool.Stats) float64 { return float64(s.Waiting) }),
+		metric.Gauge("runnel_function_reserved_memory_bytes", "Sum of the memory sizes of the function processes.", nil, func(s procpool.Stats) float64 { return float64(s.MemoryBytes) }),
+		metric.Gauge("runnel_function_cache_bytes", "Disk space of unpacked code.", nil, func(s procpool.Stats) float64 { return float64(s.CacheBytes) }),
+	))
 }
 
 func (v *Invoker) label(ref store.Ref) string { return v.cfg.Home.Full(ref.Realm, ref.Name) }

@@ -55,10 +55,7 @@ func (w *Watcher) lastCondition(m *Mapping) (c health.Condition, ok bool) {
 
 // Run checks the mappings periodically until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
-	for pause := watchInterval; ; {
-		if !retry.Sleep(ctx, pause) {
-			return
-		}
+	for pause := watchInterval; retry.Sleep(ctx, pause); {
 		began, stalled := time.Now(), map[mappingVersion]health.Condition{}
 		for _, m := range w.Registry.rows.Cached().All {
 			if c, ok := w.check(ctx, m); ok {

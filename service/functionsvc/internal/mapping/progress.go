@@ -50,9 +50,7 @@ func (n Note) Encode() []byte {
 	for _, next := range n.Lanes {
 		b = binary.AppendUvarint(b, uint64(next))
 	}
-	for _, ms := range []int64{n.SinceMs, n.GapMs, n.ResultMs} {
-		b = binary.AppendUvarint(b, uint64(ms))
-	}
+	b = varint.Append(b, n.SinceMs, n.GapMs, n.ResultMs)
 	return append(b, n.Result[:min(len(n.Result), maxResultBytes)]...)
 }
 

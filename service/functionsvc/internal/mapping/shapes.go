@@ -94,11 +94,8 @@ func readSettings(in *awsapi.Request, s *Settings) (err error) {
 		*field = int(in.Int(name, int64(*field)))
 	}
 	s.BatchSize = cmp.Or(s.BatchSize, defaultBatchSize) // Terraform sends 0 when batch_size is removed
-	for name, field := range map[string]*bool{"Enabled": &s.Enabled, "BisectBatchOnFunctionError": &s.Bisect} {
-		if in.Has(name) {
-			*field = in.Bool(name)
-		}
-	}
+	shapes.ReadBool(in.Struct, "Enabled", &s.Enabled)
+	shapes.ReadBool(in.Struct, "BisectBatchOnFunctionError", &s.Bisect)
 	if in.Has("FunctionResponseTypes") {
 		s.ReportFailures = in.Len("FunctionResponseTypes") > 0
 	}
@@ -157,11 +154,7 @@ func writeSettings(o shape.Out, s *Settings) {
 	})
 	if len(s.Filters) > 0 {
 		o.Struct("FilterCriteria", func(o shape.Out) {
-			o.List("Filters", func(o shape.Out) {
-				for _, pattern := range s.Filters {
-					o.Item(func(o shape.Out) { o.Text("Pattern", pattern) })
-				}
-			})
+			shapes.WriteList(o, "Filters", s.Filters, func(o shape.Out, pattern string) { o.Text("Pattern", pattern) })
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/groupmember"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/filter"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/stream"
@@ -46,7 +47,7 @@ type member struct {
 	identityARN atomic.Pointer[string]
 
 	group            groupmember.Member[broker.HeldLease, *shard]
-	progressed       signal
+	progressed       wake.Signal
 	runnable, joined bool
 
 	saving     chan struct{} // a lock that keeps checkpoints in order
@@ -57,7 +58,7 @@ func newMember(p *Poller, t *task) (m *member, err error) {
 	m = &member{
 		Poller: p, def: t.def, counters: t.counters,
 		log:        p.env.Logger.With("mapping", t.def.UUID, "function", t.def.Function.Name, "stream", t.def.Stream),
-		progressed: make(signal, 1), saving: make(chan struct{}, 1),
+		progressed: wake.New(), saving: make(chan struct{}, 1),
 	}
 	m.group.Session, m.group.Expire = session, func() { m.drain(0) }
 	m.group.Retry = func(_ context.Context, failures int, _ error) time.Duration {
@@ -202,7 +203,7 @@ func (m *member) save(ctx context.Context) {
 	case m.saving <- struct{}{}:
 		defer func() { <-m.saving }()
 	case <-ctx.Done():
-		m.progressed.notify()
+		m.progressed.Notify()
 		return
 	}
 	var changed []*shard

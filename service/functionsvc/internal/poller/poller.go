@@ -136,13 +136,3 @@ func backoff(failures int) time.Duration {
 	d := retry.Backoff(50*time.Millisecond, 10*time.Second, failures+1)
 	return d - rand.N(d/4)
 }
-
-// signal wakes one goroutine. It needs a capacity of 1.
-type signal chan struct{}
-
-func (s signal) notify() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
-}

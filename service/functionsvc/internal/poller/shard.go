@@ -109,7 +109,7 @@ func (s *shard) update(change func()) {
 	defer s.noteMu.Unlock()
 	change()
 	s.unsaved = true
-	s.progressed.notify()
+	s.progressed.Notify()
 }
 
 func (s *shard) isUnsaved() bool {

@@ -64,7 +64,7 @@ var errChunk = errors.New("a chunk of metric data is malformed or has an unknown
 // Encode returns the Data of a chunk.
 func (m *Minutes) Encode() []byte {
 	b := append(make([]byte, 0, 4<<10), formatVersion)
-	b = append(binary.AppendUvarint(b, uint64(len(m.Unit))), m.Unit...)
+	b = varint.AppendSized(b, m.Unit)
 	for minute, s := range &m.Stats {
 		if s.Count == 0 {
 			continue

@@ -32,13 +32,7 @@ func tagOperation(op awsapi.Operation, handle func(ctx context.Context, r *awsap
 		name, err := taggedGroup(r)
 		return workgroup.ARN(r.Caller.Realm, name), err
 	}
-	op.Handle = func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-		name, err := taggedGroup(r)
-		if err != nil {
-			return nil, err
-		}
-		return handle(ctx, r, name)
-	}
+	op.Handle = shapes.On(taggedGroup, handle)
 	return op
 }
 

@@ -23,6 +23,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/internal/service/kvdoc"
 	"github.com/runnel-io/runnel/internal/service/lake"
@@ -83,7 +84,7 @@ type Manager struct {
 	metrics metrics
 
 	untrimmed atomic.Int64 // bytes of history written since the last trim
-	trimNow   chan struct{}
+	trimNow   wake.Signal
 
 	mu       sync.Mutex
 	active   map[string]*query
@@ -95,7 +96,7 @@ func New(cfg Config) *Manager {
 	m := &Manager{
 		cfg: cfg, history: history{kvdoc.Partition{Store: cfg.KV, Name: "query/history"}},
 		slots: semaphore.NewWeighted(int64(cfg.Concurrency)), metrics: newMetrics(),
-		trimNow: make(chan struct{}, 1), active: map[string]*query{},
+		trimNow: wake.New(), active: map[string]*query{},
 	}
 	cfg.Peers.manager.Store(m)
 	return m

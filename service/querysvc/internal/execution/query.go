@@ -130,10 +130,7 @@ func (m *Manager) recordEnd(q *query) {
 		m.cfg.Logger.Warn("cannot record the end of a query; it will be reported as failed", "query", q.record.ID, "error", err)
 	}
 	if m.untrimmed.Add(int64(len(kvdoc.Encode(&q.record)))) > trimEveryBytes {
-		select {
-		case m.trimNow <- struct{}{}:
-		default:
-		}
+		m.trimNow.Notify()
 	}
 }
 
