@@ -76,7 +76,7 @@ func (b *browse) run(ctx context.Context, req *runnelv1.BrowseRecordsRequest) (e
 	if b.filter, err = match.Compile(f.GetPartitionKey(), f.GetText(), f.GetJq()); err != nil {
 		return err
 	}
-	meta, err := b.lookup(ctx, req.GetStream())
+	meta, err := shardscan.Find(ctx, b.env.Broker, req.GetStream())
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ func (s *server) GetRecord(ctx context.Context, req *runnelv1.GetRecordRequest) 
 }
 
 func (s *server) getRecord(ctx context.Context, req *runnelv1.GetRecordRequest) (*runnelv1.BrowsedRecord, error) {
-	meta, err := s.lookup(ctx, req.GetStream())
+	meta, err := shardscan.Find(ctx, s.env.Broker, req.GetStream())
 	if err != nil {
 		return nil, err
 	}

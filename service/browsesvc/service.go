@@ -56,19 +56,6 @@ func (s *server) resource(_ context.Context, req interface{ GetStream() string }
 	return s.env.Home.ARN(req.GetStream()), nil
 }
 
-// lookup finds a stream, even if it was just created or resharded through another node.
-func (s *server) lookup(ctx context.Context, name string) (*metadata.Stream, error) {
-	c := s.env.Broker.Cluster()
-	if err := c.ReadBarrier(ctx); err != nil {
-		return nil, err
-	}
-	meta, ok := c.Metadata().Stream(name)
-	if !ok {
-		return nil, stream.Errorf(stream.CodeNotFound, "stream %s not found", name)
-	}
-	return meta, nil
-}
-
 // cursorAt returns a forward cursor at a sequence number, for that number's shard.
 func cursorAt(meta *metadata.Stream, sequence string) (shardscan.Cursor, error) {
 	seq, err := stream.ParseSequence(sequence)

@@ -27,6 +27,9 @@ func Nodes(c *cluster.Cluster) []string {
 	return nodes
 }
 
+// Peers is like Nodes, but leaves out this node.
+func Peers(c *cluster.Cluster) []string { return Nodes(c)[1:] }
+
 // Result is the response of one node.
 type Result[T any] struct {
 	Node  string

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/service/fanout"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -88,14 +88,11 @@ func (f *feed[T]) announce(ctx context.Context) {
 	c.Go(supervise.Func(ctx, func() {
 		retry.Sleep(c.Context(), settlePause)
 		f.announcing.Store(false)
-		for _, node := range c.Topology().Nodes {
-			if node.ID == c.NodeID() || node.State == metadata.NodeRemoved {
-				continue
-			}
+		for _, node := range fanout.Peers(c) {
 			c.Go(supervise.Func(ctx, func() {
 				ctx, cancel := context.WithTimeout(c.Context(), cluster.QueryTimeout)
 				defer cancel()
-				_, _ = f.call.At(ctx, f.broker, node.ID, cluster.Empty{}) // the node also polls
+				_, _ = f.call.At(ctx, f.broker, node, cluster.Empty{}) // the node also polls
 			}))
 		}
 	}))

@@ -1,9 +1,12 @@
 package shardscan
 
 import (
+	"context"
 	"iter"
 
+	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // Readable returns the shards that can have records. It leaves out those that a reshard has only planned.
@@ -15,4 +18,16 @@ func Readable(s *metadata.Stream) iter.Seq[*metadata.Shard] {
 			}
 		}
 	}
+}
+
+// Find returns a stream, even if it was just created or resharded through another node.
+func Find(ctx context.Context, b *broker.Broker, name string) (*metadata.Stream, error) {
+	if err := b.Cluster().ReadBarrier(ctx); err != nil {
+		return nil, err
+	}
+	meta, ok := b.Cluster().Metadata().Stream(name)
+	if !ok {
+		return nil, stream.Errorf(stream.CodeNotFound, "stream %s not found", name)
+	}
+	return meta, nil
 }

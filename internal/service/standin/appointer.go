@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/service/fanout"
 	"github.com/runnel-io/runnel/raftlog"
 )
 
@@ -156,17 +156,14 @@ func (a *Appointer) announce(ctx context.Context, req request) {
 	defer calls.Wait()
 	known := a.peers
 	a.peers = map[string]*peer{}
-	for _, n := range a.broker.Topology().Nodes {
-		if n.ID == req.Node || n.State == metadata.NodeRemoved {
-			continue
-		}
-		p := known[n.ID]
+	for _, node := range fanout.Peers(a.broker.Cluster()) {
+		p := known[node]
 		if p == nil {
 			p = &peer{heard: time.Now()}
 		}
-		a.peers[n.ID] = p
+		a.peers[node] = p
 		calls.Go(supervise.Func(ctx, func() {
-			if resp, err := callAppoint.At(ctx, a.broker, n.ID, req); err == nil {
+			if resp, err := callAppoint.At(ctx, a.broker, node, req); err == nil {
 				*p = peer{resp, true, time.Now()}
 			}
 		}))

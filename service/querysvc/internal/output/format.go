@@ -19,16 +19,6 @@ import (
 // unwritable matches the properties with which a table would not read back what this package writes.
 var unwritable = regexp.MustCompile(`^(mapping\..*|storage\.location\.template|projection\..*\.digits)$`)
 
-func propertiesOf(t *catalog.TableInput) map[string]string {
-	all := map[string]string{}
-	for _, from := range []map[string]string{t.StorageDescriptor.Parameters, cmp.Or(t.StorageDescriptor.SerdeInfo, &catalog.SerDeInfo{}).Parameters, t.Parameters} {
-		for name, value := range from {
-			all[strings.ToLower(name)] = value
-		}
-	}
-	return all
-}
-
 // Fits reports whether a partition can read files that are written for its table.
 func Fits(t *catalog.TableInput, p *catalog.Partition) bool {
 	table, tableErr := serde.ParseFormat(t, t.StorageDescriptor)
@@ -41,7 +31,7 @@ func (w *Writer) setFormat(t *catalog.TableInput, values []value) error {
 	if err != nil {
 		return invalid("%v", err)
 	}
-	properties := propertiesOf(t)
+	properties := serde.Properties(t, t.StorageDescriptor)
 	for _, name := range slices.Sorted(maps.Keys(properties)) {
 		if unwritable.MatchString(name) && (strings.HasPrefix(name, "mapping.") || partition.Projected(t)) {
 			return invalid("writing to a table with the property %s is not supported", name)

@@ -80,15 +80,22 @@ var fixed = map[string][]string{
 	"transactional":                        {"false"},
 }
 
+// Properties returns the properties of the storage, its SerDe and the table, by their names in lower case.
+// The later of these three wins.
+func Properties(t *catalog.TableInput, storage *catalog.StorageDescriptor) map[string]string {
+	all := map[string]string{}
+	for _, from := range []map[string]string{storage.Parameters, cmp.Or(storage.SerdeInfo, &catalog.SerDeInfo{}).Parameters, t.Parameters} {
+		for _, name := range slices.Sorted(maps.Keys(from)) {
+			all[strings.ToLower(name)] = from[name]
+		}
+	}
+	return all
+}
+
 // ParseFormat reads the format of a table, or of the partition that storage describes.
 func ParseFormat(t *catalog.TableInput, storage *catalog.StorageDescriptor) (*Format, error) {
 	info := cmp.Or(storage.SerdeInfo, &catalog.SerDeInfo{})
-	p := &properties{values: map[string]string{}}
-	for _, from := range []map[string]string{storage.Parameters, info.Parameters, t.Parameters} {
-		for _, name := range slices.Sorted(maps.Keys(from)) {
-			p.values[strings.ToLower(name)] = from[name]
-		}
-	}
+	p := &properties{values: Properties(t, storage)}
 	for _, name := range slices.Sorted(maps.Keys(fixed)) {
 		if value := p.values[name]; value != "" && !slices.Contains(fixed[name], strings.ToLower(value)) {
 			return nil, fmt.Errorf("the property %s = %.100q is not supported", name, value)

@@ -37,13 +37,9 @@ func Open(ctx context.Context, req Request) (duckdb.Relation, error) {
 	if !req.To.IsZero() && req.To.Before(req.From) {
 		return duckdb.Relation{}, stream.Errorf(stream.CodeInvalidArgument, "the time range ends before it begins")
 	}
-	cluster := req.Broker.Cluster()
-	if err := cluster.ReadBarrier(ctx); err != nil {
+	meta, err := shardscan.Find(ctx, req.Broker, req.Stream)
+	if err != nil {
 		return duckdb.Relation{}, err
-	}
-	meta, ok := cluster.Metadata().Stream(req.Stream)
-	if !ok {
-		return duckdb.Relation{}, stream.Errorf(stream.CodeNotFound, "stream %s not found", req.Stream)
 	}
 	start := shardscan.Cursor{Stream: meta.ID, Shard: shardscan.AllShards}
 	snapshot, err := shardscan.Take(ctx, req.Broker, start)
