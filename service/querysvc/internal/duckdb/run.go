@@ -12,10 +12,7 @@ import (
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb/internal/sqltext"
 )
 
-const (
-	maxBoundBytes  = 64 << 20  // of Relation.SQL
-	maxHelperBytes = 128 << 20 // of the result of Rows
-)
+const maxBoundBytes = 64 << 20 // of Relation.SQL
 
 // Relation is one SELECT and the absolute paths of the files that it reads. The SQL is trusted: a
 // caller's text may enter it only through Query.Bind, Conjunct, Literal or Identifier.
@@ -126,24 +123,9 @@ func (s *Session) Run(ctx context.Context, rel Relation, sink Sink) error {
 	})
 }
 
-// Rows returns the whole result of a planning query, in DuckDB's text form.
-func (s *Session) Rows(ctx context.Context, rel Relation) ([][]*string, error) {
-	var rows [][]*string
-	size := 0
-	err := s.stream(ctx, rel, rel.from(), func(row []*string) error {
-		kept := make([]*string, len(row))
-		for i, value := range row {
-			if size += 32; value != nil {
-				kept[i] = new(*value)
-				size += len(*value)
-			}
-		}
-		if rows = append(rows, kept); size > maxHelperBytes {
-			return errorf(Exhausted, "planning the query needs more than %d MiB; select fewer partitions", maxHelperBytes>>20)
-		}
-		return nil
-	})
-	return rows, err
+// EachRow passes each row of rel to emit, in DuckDB's text form. A row is valid only during the call.
+func (s *Session) EachRow(ctx context.Context, rel Relation, emit func([]*string) error) error {
+	return s.stream(ctx, rel, rel.from(), emit)
 }
 
 func (s *Session) text(ctx context.Context, rel Relation, command string) (text string, err error) {

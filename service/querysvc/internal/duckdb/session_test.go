@@ -132,7 +132,7 @@ func TestErrorsAreReadable(t *testing.T) {
 	s.Alias(table.Files[0], "s3://b/key")
 	_, err := run(t, s, table, "from t")
 	wantError(t, err, Data, `"s3://b/key"`)
-	_, err = s.Rows(t.Context(), Relation{SQL: "FROM read_csv(" + Literal(table.Files[0]) + ", auto_detect = false, columns = {a: 'INT'})", Files: table.Files})
+	err = s.EachRow(t.Context(), Relation{SQL: "FROM read_csv(" + Literal(table.Files[0]) + ", auto_detect = false, columns = {a: 'INT'})", Files: table.Files}, new(result).Row)
 	wantError(t, err, Data, "in file s3://b/key: CSV Error")
 	_, err = run(t, s, table, "select nope from t")
 	wantError(t, err, Invalid, `"nope"`)

@@ -125,7 +125,7 @@ func (b *binder) table(ctx context.Context, t *catalog.Table, conjuncts []duckdb
 		return duckdb.Relation{}, err
 	}
 	b.stats.ScannedFiles += len(relation.Files)
-	return relation.Relation, nil
+	return relation, nil
 }
 
 func (b *binder) scanned(bytes int64) error {

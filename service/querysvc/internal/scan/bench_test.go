@@ -49,7 +49,7 @@ func BenchmarkReaders(b *testing.B) {
 				_, err := f.query(b, fmt.Sprintf(query, "t"), c.name == "lenient")
 				must(b, err)
 				middle := time.Now()
-				_, err = f.Session.Rows(b.Context(), direct)
+				err = f.Session.EachRow(b.Context(), direct, func([]*string) error { return nil })
 				must(b, err)
 				ratios = append(ratios, middle.Sub(start).Seconds()/time.Since(middle).Seconds())
 			}

@@ -49,10 +49,10 @@ func (s *scanner) pruneFiles(ctx context.Context, files []*file) ([]*file, error
 }
 
 // relation returns the union of one SELECT for each group of files that DuckDB can read together.
-func (s *scanner) relation(ctx context.Context, files []*file) (rel Relation, err error) {
+func (s *scanner) relation(ctx context.Context, files []*file) (rel duckdb.Relation, err error) {
 	var groups [][]*file
 	for _, f := range files {
-		if rel.Bytes += f.Size; f.layout.Kind == "" {
+		if f.layout.Kind == "" {
 			continue
 		}
 		rel.Files = append(rel.Files, f.path)
@@ -70,10 +70,10 @@ func (s *scanner) relation(ctx context.Context, files []*file) (rel Relation, er
 	selects, size := make([]string, len(groups)), 0
 	for i, group := range groups {
 		if selects[i], err = s.selectFiles(ctx, group); err != nil {
-			return Relation{}, err
+			return duckdb.Relation{}, err
 		}
 		if size += len(selects[i]); size > maxSQLBytes {
-			return Relation{}, errTooMuchSQL
+			return duckdb.Relation{}, errTooMuchSQL
 		}
 	}
 	rel.SQL = strings.Join(selects, " UNION ALL ")

@@ -39,13 +39,6 @@ type Request struct {
 	Scanned func(bytes int64) error
 }
 
-// Relation has the table's columns, its partition keys, and the hidden columns that the query mentions.
-type Relation struct {
-	duckdb.Relation
-
-	Bytes int64 // the size of the objects that remain after pruning
-}
-
 const lenientProperty = "runnel.lenient"
 
 // LenientHint is the remedy for an error that NeedsLenient reports, if it is too late to run the query again.
@@ -76,36 +69,37 @@ func Check(t *catalog.TableInput) error {
 }
 
 // Open finds the files that a query needs of a table, and returns the relation that reads them.
-func Open(ctx context.Context, r Request) (Relation, error) {
+// It has the table's columns, its partition keys, and the hidden columns that the query mentions.
+func Open(ctx context.Context, r Request) (duckdb.Relation, error) {
 	rel, err := open(ctx, r)
 	return rel, about("table "+r.Table.DatabaseName+"."+r.Table.Name, err)
 }
 
-func open(ctx context.Context, r Request) (Relation, error) {
+func open(ctx context.Context, r Request) (duckdb.Relation, error) {
 	t, err := parseTable(&r.Table.TableInput)
 	if err != nil {
-		return Relation{}, err
+		return duckdb.Relation{}, err
 	}
 	if err := textprep.CheckTwinMentions(r.Columns, t.format.Twins()); err != nil {
-		return Relation{}, invalid("%v", err)
+		return duckdb.Relation{}, invalid("%v", err)
 	}
 	s := &scanner{Request: r, table: t}
 	folders, err := s.folders(ctx)
 	if err != nil {
-		return Relation{}, err
+		return duckdb.Relation{}, err
 	}
 	files, err := s.list(ctx, folders)
 	if err != nil {
-		return Relation{}, err
+		return duckdb.Relation{}, err
 	}
 	if files, err = s.pruneFiles(ctx, files); err != nil {
-		return Relation{}, err
+		return duckdb.Relation{}, err
 	}
 	if err := s.admit(files); err != nil {
-		return Relation{}, err
+		return duckdb.Relation{}, err
 	}
 	if err := s.prepare(ctx, files); err != nil {
-		return Relation{}, err
+		return duckdb.Relation{}, err
 	}
 	return s.relation(ctx, files)
 }

@@ -117,15 +117,15 @@ func (f *fixture) query(t testing.TB, sql string, lenient bool) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	rows, err := f.Session.Rows(t.Context(), q.Bind([]duckdb.Relation{rel.Relation}))
 	var lines []string
-	for _, row := range rows {
+	err = f.Session.EachRow(t.Context(), q.Bind([]duckdb.Relation{rel}), func(row []*string) error {
 		values := make([]string, len(row))
 		for i, v := range row {
 			values[i] = *cmp.Or(v, new("NULL"))
 		}
 		lines = append(lines, strings.Join(values, "|"))
-	}
+		return nil
+	})
 	return strings.Join(lines, "\n"), err
 }
 
