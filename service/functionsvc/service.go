@@ -19,6 +19,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/sandbox"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/origin"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/deliverysvc"
@@ -27,6 +28,7 @@ import (
 	"github.com/runnel-io/runnel/service/functionsvc/internal/lambda"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
+	"github.com/runnel-io/runnel/service/functionsvc/internal/rpc"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 
@@ -113,7 +115,10 @@ func (s *Service) Register(r *service.Registry) error {
 	}
 	r.AWS(api.Service())
 	r.HTTP(api.DownloadRoute())
-	s.registerGRPC(r)
+	server := &rpc.Server{
+		Store: s.store, Control: s.control, Invoker: s.invoker, Mappings: s.mappings, Logs: s.logs, Home: s.env.Home, Stopping: s.env.Stopping,
+	}
+	runnelv1.RegisterFunctionServiceServer(r.GRPC(server.Rules()), server)
 	s.invoker.RegisterMetrics(r.Metrics())
 	return nil
 }

@@ -14,13 +14,16 @@ import (
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/service/lake"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/querysvc/internal/athena"
+	"github.com/runnel-io/runnel/service/querysvc/internal/charts"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/service/querysvc/internal/execution"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
 	"github.com/runnel-io/runnel/service/querysvc/internal/results"
+	"github.com/runnel-io/runnel/service/querysvc/internal/rpc"
 	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"
 )
 
@@ -86,7 +89,8 @@ func (s *Service) Register(r *service.Registry) error {
 	rest, json := athena.Services(s.queries, groups, s.catalog, s.env.Now)
 	r.AWS(rest)
 	r.AWS(json)
-	s.registerGRPC(r)
+	server := &rpc.Server{Queries: s.queries, Charts: charts.NewStore(s.env), Home: s.env.Home, Stopping: s.env.Stopping}
+	runnelv1.RegisterQueryServiceServer(r.GRPC(server.Rules()), server)
 	s.queries.RegisterMetrics(r.Metrics())
 	return nil
 }
