@@ -51,8 +51,7 @@ func NewRecorder(c *cluster.Cluster, home stream.Realm, memoryBytes int64) *Reco
 	}
 	r.markers = newMarkers(c, r.startedMs)
 	r.memoryBytes.Store(cmp.Or(memoryBytes, defaultMemory))
-	r.Meter = usage.NewMeter(home, c.Now, r.wake.Notify)
-	usage.Supervise(r.Meter, r.monitor)
+	r.Meter = usage.NewMeter(home, c.Now, r.wake.Notify, r.monitor)
 	cluster.Handle(c, callRead, supervise.Handler(r.monitor, r.serveRead))
 	cluster.Handle(c, callList, supervise.Handler(r.monitor, r.serveList))
 	return r

@@ -4,12 +4,8 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/firehose"
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
 	"github.com/runnel-io/runnel/delivery"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/stream"
 )
-
-// Supervise makes a monitor contain the panics of a Meter that is not in use yet.
-func Supervise(m *Meter, by *supervise.Monitor) { m.monitor = by }
 
 // guarded runs on the goroutines of puts and of other services, which its panic must not reach.
 func (m *Meter) guarded(add func()) {

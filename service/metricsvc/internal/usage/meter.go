@@ -36,8 +36,8 @@ type source struct {
 }
 
 // NewMeter returns a Meter that calls wake, which must not block, for the first sample after a Drain.
-func NewMeter(home stream.Realm, now func() time.Time, wake func()) *Meter {
-	return &Meter{home: home, now: now, wake: wake}
+func NewMeter(home stream.Realm, now func() time.Time, wake func(), monitor *supervise.Monitor) *Meter {
+	return &Meter{monitor: monitor, home: home, now: now, wake: wake}
 }
 
 // add records samples for the first metrics of a family.

@@ -14,7 +14,7 @@ import (
 )
 
 func TestSamples(t *testing.T) {
-	m := NewMeter(stream.Realm{}, func() time.Time { return time.UnixMilli(9000) }, func() {})
+	m := NewMeter(stream.Realm{}, func() time.Time { return time.UnixMilli(9000) }, func() {}, nil)
 	want := func(want string) {
 		t.Helper()
 		var got []string
@@ -49,7 +49,7 @@ func TestSamples(t *testing.T) {
 }
 
 func TestPutsAllocateNothing(t *testing.T) {
-	m := NewMeter(stream.Realm{}, func() time.Time { return time.UnixMilli(0) }, func() {})
+	m := NewMeter(stream.Realm{}, func() time.Time { return time.UnixMilli(0) }, func() {}, nil)
 	records, results := make([]stream.PutRecord, 1), make([]stream.PutResult, 1)
 	if n := testing.AllocsPerRun(100, func() {
 		m.StreamPut("s", records, results, nil)
@@ -60,7 +60,7 @@ func TestPutsAllocateNothing(t *testing.T) {
 }
 
 func BenchmarkStreamPut(b *testing.B) {
-	m := NewMeter(stream.Realm{}, time.Now, func() {})
+	m := NewMeter(stream.Realm{}, time.Now, func() {}, nil)
 	records, results := make([]stream.PutRecord, 1), make([]stream.PutResult, 1)
 	for b.Loop() {
 		m.StreamPut("orders", records, results, nil)

@@ -22,12 +22,6 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/memory"
 )
 
-// ErrNotInstalled is wrapped by errors that mean there is no usable DuckDB. They say how to install it.
-var ErrNotInstalled = duckdbcli.ErrNotInstalled
-
-// Program is an installed DuckDB.
-type Program = duckdbcli.Program
-
 // Config holds the limits of each session. Zero values select the defaults.
 type Config struct {
 	Program       string // a name on PATH, or a path; default "duckdb"
@@ -53,7 +47,7 @@ func (c Config) sessionMemory(root fs.FS) int64 {
 // Engine opens sessions. It is safe for concurrent use.
 type Engine struct {
 	config  Config
-	program atomic.Pointer[Program]
+	program atomic.Pointer[duckdbcli.Program]
 }
 
 const scratchPrefix = "session-"
@@ -87,7 +81,7 @@ func New(config Config) (*Engine, error) {
 
 // Program finds DuckDB. It looks again if the program was missing or is gone, so installing or
 // upgrading DuckDB needs no restart.
-func (e *Engine) Program(ctx context.Context) (Program, error) {
+func (e *Engine) Program(ctx context.Context) (duckdbcli.Program, error) {
 	if known := e.program.Load(); known != nil {
 		if _, err := os.Stat(known.Path); err == nil {
 			return *known, nil

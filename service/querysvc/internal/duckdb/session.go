@@ -7,13 +7,15 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
 )
 
 // Session holds the processes and the scratch directory of one statement. Dir and Alias are safe
 // for concurrent use, and the other methods are not. A session stays usable after an error.
 type Session struct {
 	config  Config
-	program Program
+	program duckdbcli.Program
 	root    string
 	started time.Time // the value of now(), which must be the same for pruning and for the query
 	aliases sync.Map  // from a local path to its name in errors
@@ -48,7 +50,7 @@ func (e *Engine) Open(ctx context.Context) (*Session, error) {
 func (s *Session) Dir() string { return filepath.Join(s.root, "input") }
 
 // Program returns the DuckDB that the session runs.
-func (s *Session) Program() Program { return s.program }
+func (s *Session) Program() duckdbcli.Program { return s.program }
 
 // workDir returns the only directory in which DuckDB can write.
 func (s *Session) workDir() string { return filepath.Join(s.root, "work") }

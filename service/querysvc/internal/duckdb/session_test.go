@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
@@ -23,7 +24,7 @@ func open(t testing.TB, config Config) *Session {
 	engine, err := New(config)
 	must(t, err)
 	s, err := engine.Open(t.Context())
-	if errors.Is(err, ErrNotInstalled) {
+	if errors.Is(err, duckdbcli.ErrNotInstalled) {
 		testenv.Missing(t, "duckdb", "pip install duckdb-cli")
 	}
 	must(t, err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -120,7 +121,7 @@ func withoutValues(err error) error {
 func catalogued(err error) error {
 	code := stream.CodeInvalidArgument
 	switch e, ok := errors.AsType[*duckdb.Error](err); {
-	case errors.Is(err, duckdb.ErrNotInstalled):
+	case errors.Is(err, duckdbcli.ErrNotInstalled):
 	case !ok:
 		return err
 	case e.Kind == duckdb.Internal:
@@ -138,6 +139,6 @@ func failureOf(err error) *Failure {
 	}
 	code := stream.CodeOf(err)
 	f.Retryable = code.Retryable() && code != stream.CodeLimitExceeded
-	f.System = f.Retryable || code == stream.CodeInternal || code == stream.CodeCorrupt || errors.Is(err, duckdb.ErrNotInstalled)
+	f.System = f.Retryable || code == stream.CodeInternal || code == stream.CodeCorrupt || errors.Is(err, duckdbcli.ErrNotInstalled)
 	return f
 }

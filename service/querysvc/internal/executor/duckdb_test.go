@@ -17,15 +17,15 @@ import (
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/packing"
+	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
 	"github.com/runnel-io/runnel/internal/service/testbroker"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
-	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 )
 
 func withDuckDB(t *testing.T) *fixture {
 	f := newFixture(t, "")
-	if _, err := f.cfg.Engine.Program(t.Context()); errors.Is(err, duckdb.ErrNotInstalled) {
+	if _, err := f.cfg.Engine.Program(t.Context()); errors.Is(err, duckdbcli.ErrNotInstalled) {
 		testenv.Missing(t, "duckdb", "pip install duckdb-cli")
 	}
 	return f

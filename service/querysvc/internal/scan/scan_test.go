@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
 	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
@@ -43,7 +44,7 @@ func newFixture(t testing.TB, config duckdb.Config) *fixture {
 	engine, err := duckdb.New(config)
 	must(t, err)
 	f := &fixture{dir: filepath.Join(t.TempDir(), "lake")}
-	if f.Session, err = engine.Open(t.Context()); errors.Is(err, duckdb.ErrNotInstalled) {
+	if f.Session, err = engine.Open(t.Context()); errors.Is(err, duckdbcli.ErrNotInstalled) {
 		testenv.Missing(t, "duckdb", "pip install duckdb-cli")
 	}
 	must(t, err)
