@@ -42,16 +42,16 @@ func (d documents) Document(ctx context.Context, name string) (catalog.Document,
 	if err != nil || found == nil {
 		return catalog.Document{}, err
 	}
-	return catalog.Document{Name: found.Name, Version: found.Version, Value: found.Value}, nil
+	return documentOf(found), nil
+}
+
+func documentOf(d *broker.Document) catalog.Document {
+	return catalog.Document{Name: d.Name, Version: d.Version, Value: d.Value}
 }
 
 func (d documents) Documents(ctx context.Context, prefix string) ([]catalog.Document, error) {
 	found, err := d.broker.Documents(ctx, prefix)
-	all := make([]catalog.Document, len(found))
-	for i, one := range found {
-		all[i] = catalog.Document{Name: one.Name, Version: one.Version, Value: one.Value}
-	}
-	return all, err
+	return lists.Map(found, documentOf), err
 }
 
 func (d documents) Get(ctx context.Context, name string) ([]byte, uint32, error) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/fanout"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
@@ -123,10 +124,8 @@ func (r *reader) lost(ctx context.Context, w series.Window, running []uint64) ([
 func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 
 // gaps returns the reasons why samples since fromMs may be missing.
-func (r *reader) gaps(fromMs, lostBeforeMs int64) (gaps []string) {
-	for _, node := range r.failed {
-		gaps = append(gaps, "node "+node+" did not respond")
-	}
+func (r *reader) gaps(fromMs, lostBeforeMs int64) []string {
+	gaps := lists.Map(r.failed, func(node string) string { return "node " + node + " did not respond" })
 	if fromMs < lostBeforeMs {
 		gaps = append(gaps, "not every node has its samples from before "+formatTime(lostBeforeMs))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 const (
@@ -77,11 +78,8 @@ func (p *footerParser) node(depth int) *node {
 	return n
 }
 
-func (n *node) fields() (all []hive.Field) {
-	for _, child := range n.children {
-		all = append(all, hive.Field{Name: strings.ToLower(child.Name), Type: child.fieldType()})
-	}
-	return all
+func (n *node) fields() []hive.Field {
+	return lists.Map(n.children, func(c *node) hive.Field { return hive.Field{Name: strings.ToLower(c.Name), Type: c.fieldType()} })
 }
 
 func (n *node) fieldType() *hive.Type {

@@ -150,10 +150,7 @@ func Transient(err error) bool {
 func Retry(ctx context.Context, step func() error) error {
 	for pause := 100 * time.Millisecond; ; pause *= 2 {
 		err := step()
-		if !Transient(err) || pause > 20*time.Second {
-			return err
-		}
-		if !retry.Sleep(ctx, pause) {
+		if !Transient(err) || pause > 20*time.Second || !retry.Sleep(ctx, pause) {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@
 package lambda
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -87,16 +88,10 @@ type handler = func(context.Context, *awsapi.Request) (shape.Reply, error)
 
 // named returns the handler of an operation that names a function.
 func named(handle func(context.Context, *awsapi.Request, store.Ref) (shape.Reply, error)) handler {
-	return func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+	return shapes.On(func(r *awsapi.Request) (store.Ref, error) {
 		ref, err := functionOf(r)
-		if err == nil {
-			err = rejectUnsupported(r.Struct)
-		}
-		if err != nil {
-			return nil, err
-		}
-		return handle(ctx, r, ref)
-	}
+		return ref, cmp.Or(err, rejectUnsupported(r.Struct))
+	}, handle)
 }
 
 // rejectUnsupported accepts empty values of unsupported members, which deployment tools send.

@@ -24,25 +24,25 @@ type family struct {
 	namespace  string
 	dimensions []string
 	prefix     string // of the metrics' names
-	metrics    []metric
+	metrics    []measure
 	flow       string // the value of a third dimension
 }
 
-type metric struct{ name, unit string }
+type measure struct{ name, unit string }
 
-func count(name string) metric  { return metric{name, "Count"} }
-func size(name string) metric   { return metric{name, "Bytes"} }
-func millis(name string) metric { return metric{name, "Milliseconds"} }
+func count(name string) measure  { return measure{name, "Count"} }
+func size(name string) measure   { return measure{name, "Bytes"} }
+func millis(name string) measure { return measure{name, "Milliseconds"} }
 
-func ofStream(prefix string, m ...metric) *family {
+func ofStream(prefix string, m ...measure) *family {
 	return &family{namespace: Kinesis, dimensions: []string{StreamName}, prefix: prefix, metrics: m}
 }
 
-func ofConsumer(prefix string, m ...metric) *family {
+func ofConsumer(prefix string, m ...measure) *family {
 	return &family{namespace: Kinesis, dimensions: []string{StreamName, consumerName}, prefix: prefix, metrics: m}
 }
 
-func ofDelivery(prefix string, m ...metric) *family {
+func ofDelivery(prefix string, m ...measure) *family {
 	return &family{namespace: Firehose, dimensions: []string{DeliveryStreamName}, prefix: prefix, metrics: m}
 }
 
@@ -51,7 +51,7 @@ func ofStep(name string) *family {
 }
 
 func ofDestination(name string) *family {
-	return ofDelivery("DeliveryTo"+name+".", count("Success"), metric{"DataFreshness", "Seconds"}, count("Records"), size("Bytes"))
+	return ofDelivery("DeliveryTo"+name+".", count("Success"), measure{"DataFreshness", "Seconds"}, count("Records"), size("Bytes"))
 }
 
 // In each family, the metrics that a failure also has a sample for come first.
@@ -97,7 +97,7 @@ func Recorded(m series.Metric) bool {
 	all = append(all, sqlInput, sqlOutput, sqlProcessing, sqlDelivery)
 	all = slices.AppendSeq(slices.AppendSeq(all, maps.Values(steps)), maps.Values(destinations))
 	return slices.ContainsFunc(all, func(f *family) bool {
-		named := func(one metric) bool { return f.prefix+one.name == m.Name }
+		named := func(one measure) bool { return f.prefix+one.name == m.Name }
 		foreign := func(d series.Dimension) bool { return !slices.Contains(f.dimensions, d.Name) }
 		return f.namespace == m.Namespace && slices.ContainsFunc(f.metrics, named) &&
 			len(f.dimensions) == len(m.Dimensions) && !slices.ContainsFunc(m.Dimensions, foreign)

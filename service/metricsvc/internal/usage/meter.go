@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
 	"github.com/runnel-io/runnel/delivery"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/metric"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -85,13 +86,6 @@ func (m *Meter) Drain(visit func(series.Datum)) {
 	}
 }
 
-func oneIf(condition bool) float64 {
-	if condition {
-		return 1
-	}
-	return 0
-}
-
 // streamPut records a put into a stream through any API.
 func (m *Meter) streamPut(name string, records []stream.PutRecord, results []stream.PutResult, err error) {
 	var stored, bytes, throttled int
@@ -121,18 +115,18 @@ func (m *Meter) kinesisCall(u kinesis.Usage) {
 		}
 		m.add(f, u.Stream, u.Consumer, samples...)
 	}
-	success, records, bytes := oneIf(!u.Failed), float64(u.Records), float64(u.Bytes)
+	success, records, bytes := metric.Bool(!u.Failed), float64(u.Records), float64(u.Bytes)
 	latencyMs := float64(u.Took) / float64(time.Millisecond)
 	switch u.Operation {
 	case "PutRecord":
 		add(putRecord, 1, success, bytes, latencyMs)
 	case "PutRecords":
-		add(putRecords, 1, oneIf(!u.Failed && u.Records > 0), bytes, latencyMs,
+		add(putRecords, 1, metric.Bool(!u.Failed && u.Records > 0), bytes, latencyMs,
 			float64(u.Records+u.Refused), records, float64(u.Refused-u.Late), float64(u.Late))
 	case "GetRecords":
-		add(getRecords, 2, success, oneIf(u.Throttled), records, bytes, latencyMs, float64(u.BehindMs))
+		add(getRecords, 2, success, metric.Bool(u.Throttled), records, bytes, latencyMs, float64(u.BehindMs))
 	case "SubscribeToShard":
-		add(subscribe, 2, success, oneIf(u.Throttled))
+		add(subscribe, 2, success, metric.Bool(u.Throttled))
 	case "SubscribeToShardEvent":
 		add(subscribeEvent, 1, success, records, bytes, float64(u.BehindMs))
 	}

@@ -2,7 +2,7 @@ package usage
 
 import "time"
 
-func ofApplication(flow, prefix string, m ...metric) *family {
+func ofApplication(flow, prefix string, m ...measure) *family {
 	return &family{namespace: analytics, dimensions: []string{"Application", "Id", "Flow"}, prefix: prefix, metrics: m, flow: flow}
 }
 

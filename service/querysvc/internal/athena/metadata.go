@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/shapes"
 	"github.com/runnel-io/runnel/internal/lib/namepattern"
 	"github.com/runnel-io/runnel/internal/service/kvdoc"
+	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 )
 
 func checkCatalog(name string) error {
@@ -157,9 +158,6 @@ func writeTable(o shape.Out, t catalog.Table) {
 	for key, value := range serde.Parameters {
 		flattened["serde.param."+key] = value
 	}
-	parameters := map[string]string{}
-	maps.Copy(parameters, t.Parameters)
-	maps.Copy(parameters, flattened)
 
 	o.Text("Name", t.Name)
 	o.Time("CreateTime", t.CreateTime)
@@ -167,7 +165,7 @@ func writeTable(o shape.Out, t catalog.Table) {
 	o.Text("TableType", cmp.Or(t.TableType, "EXTERNAL_TABLE"))
 	shapes.WriteList(o, "Columns", storage.Columns, writeColumn)
 	shapes.WriteList(o, "PartitionKeys", t.PartitionKeys, writeColumn)
-	shapes.WriteMap(o, "Parameters", parameters)
+	shapes.WriteMap(o, "Parameters", ddl.Merge(t.Parameters, flattened))
 }
 
 func writeColumn(o shape.Out, c catalog.Column) {

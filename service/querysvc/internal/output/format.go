@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
@@ -76,9 +77,7 @@ func codecOf(name string) string {
 }
 
 func (w *Writer) parquet(values []value, properties map[string]string) error {
-	for _, v := range values {
-		w.items = append(w.items, v.sql+" AS "+duckdb.Identifier(v.name))
-	}
+	w.items = lists.Map(values, func(v value) string { return v.sql + " AS " + duckdb.Identifier(v.name) })
 	codec := codecOf(cmp.Or(properties["parquet.compression"], properties["write.compression"], "snappy"))
 	if !slices.Contains([]string{"snappy", "gzip", "zstd", "uncompressed"}, codec) {
 		return invalid("the compression %.50q is not supported for Parquet; use SNAPPY, GZIP, ZSTD or NONE", codec)
