@@ -61,7 +61,7 @@ var stateMachines = map[string][]string{
 
 // metadataUsers are the service packages that may import broker/metadata. The list may only shrink.
 var metadataUsers = []string{
-	"internal/service/resource", "internal/service/shardscan", "internal/service/standin", "internal/service/fanout",
+	"internal/service/shardscan", "internal/service/standin", "internal/service/fanout",
 	"service/browsesvc", "service/catalogsvc", "service/deliverysvc",
 	"service/functionsvc/internal/mapping", "service/functionsvc/internal/poller", "service/metricsvc",
 	"service/queuesvc/internal/control", "service/queuesvc/internal/dispatch", "service/queuesvc/internal/feed",
