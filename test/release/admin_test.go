@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // adminRoutes are the released routes of the admin address.
@@ -35,6 +36,13 @@ func testAdminAPI(t *testing.T, r release) {
 		data.populate(s, r)
 		data.observe(s)
 		data.checkKeys(s)
+		if r.hasServices() {
+			// In every version, these gauges come from the tables' background pass, which runs every 1 to 15 seconds.
+			testenv.Eventually(t, "the node reports the tables' destinations", func() bool {
+				_, text, err := get("http://" + n.Admin + "/metrics")
+				return err == nil && strings.Contains(text, "runnel_table_destination_failing{")
+			})
+		}
 		apis = append(apis, describeAdminAPI(t, "http://"+n.Admin))
 		n.Stop()
 	}
