@@ -150,6 +150,11 @@ func TestProcess(t *testing.T) {
 			t.Errorf("%s: %q, %v, want %q", event, got, err, want)
 		}
 	}
+	elsewhere := theFunction // the same process serves other accounts, regions and aliases
+	elsewhere.ARN = "arn:aws:lambda:us-east-2:111122223333:function:upper"
+	if got, err := d.Invoke(t.Context(), elsewhere, []byte("arn")); string(got) != elsewhere.ARN || err != nil {
+		t.Errorf("the function was invoked as %q, %v, want %q", got, err, elsewhere.ARN)
+	}
 	if env, err := call("env"); err != nil || strings.Contains(env, "hidden") || !strings.Contains(env, "AWS_REGION=eu-west-1") {
 		t.Errorf("environment %s, %v", env, err)
 	}

@@ -25,7 +25,6 @@ type output struct {
 	limitBytes int
 	stop       func(error)
 	logs       logsink.Sink
-	arn        string
 	reader     sync.WaitGroup
 
 	mu        sync.Mutex
@@ -33,6 +32,7 @@ type output struct {
 	lines     logsink.Lines
 	tail      []byte
 	last      string
+	arn       string
 	requestID string
 	usedBytes int // since the last invocation began
 }
@@ -50,7 +50,7 @@ func newOutput(logs logsink.Sink, arn string, limitBytes int, stop func(error)) 
 }
 
 // begin starts an invocation. The output of initialization belongs to the first one.
-func (o *output) begin(ctx context.Context, requestID string, first bool) {
+func (o *output) begin(ctx context.Context, req Request, first bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if first {
@@ -62,8 +62,9 @@ func (o *output) begin(ctx context.Context, requestID string, first bool) {
 	} else {
 		o.flush()
 	}
-	o.requestID, o.tail, o.last, o.usedBytes = requestID, o.tail[:0], "", 0
-	o.add("START RequestId: "+requestID+" Version: $LATEST", true)
+	o.arn = req.arn
+	o.requestID, o.tail, o.last, o.usedBytes = req.ID, o.tail[:0], "", 0
+	o.add("START RequestId: "+req.ID+" Version: $LATEST", true)
 }
 
 // report adds lines of the pool after what the process has written.

@@ -90,6 +90,7 @@ func New(cfg Config) (*Pool, error) {
 // Invoke runs f. A failure of the function is in the Result. An error is never the function's fault.
 // If ctx ends while the function runs, its process is killed.
 func (pool *Pool) Invoke(ctx context.Context, f *Function, req Request) (Result, error) {
+	req.arn = f.ARN
 	if pool.confined {
 		if len(req.Payload) > MaxPayloadBytes {
 			return Result{}, fmt.Errorf("the event has %d bytes; the limit is %d", len(req.Payload), MaxPayloadBytes)

@@ -69,13 +69,13 @@ func (p *process) invoke(ctx context.Context, req Request, initTime time.Duratio
 	}
 	timeout := p.function.timeout()
 	call := &runtimeapi.Call{
-		ID: req.ID, FunctionARN: p.function.ARN, ClientContext: req.ClientContext, Event: req.Payload,
+		ID: req.ID, FunctionARN: req.arn, ClientContext: req.ClientContext, Event: req.Payload,
 		Deadline: func() time.Time { return time.Now().Add(timeout) }, Done: make(chan runtimeapi.Response, 1),
 	}
 	if deadline, ok := ctx.Deadline(); ok && !p.confined {
 		call.Deadline = func() time.Time { return deadline }
 	}
-	p.output.begin(ctx, req.ID, result.ColdStart)
+	p.output.begin(ctx, req, result.ColdStart)
 	begun := time.Now()
 	initError, err := p.deliver(ctx, call, initTime)
 	delivered := time.Now()

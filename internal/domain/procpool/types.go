@@ -75,13 +75,14 @@ type Function struct {
 	ID       string // unique among all functions, including deleted ones
 	Revision string // changes with the code or the configuration; processes of other revisions are replaced
 
-	Name, ARN, Region string
-	Runtime, Handler  string
-	Environment       map[string]string
-	Timeout           time.Duration
-	MemoryMB          int // 0 means 128
-	ScratchMB         int // EphemeralStorage; 0 means 512
-	Concurrency       int // if positive, a further limit on the function's processes on this node
+	Name, Region     string
+	ARN              string // may differ between invocations that share an ID, and so share processes
+	Runtime, Handler string
+	Environment      map[string]string
+	Timeout          time.Duration
+	MemoryMB         int // 0 means 128
+	ScratchMB        int // EphemeralStorage; 0 means 512
+	Concurrency      int // if positive, a further limit on the function's processes on this node
 
 	CodeSHA256 string                                 // the key of the code in the cache, in any encoding
 	Code       func(context.Context) (Archive, error) // loads the code if it is not cached
@@ -106,6 +107,8 @@ type Request struct {
 	ClientContext string // JSON, or empty
 	// MaxWait is how long to wait for capacity before returning ErrThrottled. Zero waits until the context ends.
 	MaxWait time.Duration
+
+	arn string // of the function that was passed to Invoke, which need not be the one that started the process
 }
 
 // Failure says how a function failed. Its values are suitable as metric labels.
