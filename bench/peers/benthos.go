@@ -59,8 +59,8 @@ func (b *benthos) ready(ctx context.Context) error {
 	return err
 }
 
-func (b *benthos) open(_ context.Context, name string, l load) (topic, error) {
-	return &files{dir: filepath.Join(b.dir, name), size: l.size, to: lines{"http://" + b.addrs[1] + "/put", name}}, nil
+func (b *benthos) open(_ context.Context, name string, _ load) (topic, error) {
+	return &files{dir: filepath.Join(b.dir, name), to: lines{"http://" + b.addrs[1] + "/put", name}}, nil
 }
 
 // lines are posted.

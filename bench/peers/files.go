@@ -30,33 +30,42 @@ const (
 
 // files is a topic whose records end in files below a directory.
 type files struct {
-	dir  string
-	size int // of a record
-	to   interface {
+	dir     string
+	parquet bool // or else gzip
+	to      interface {
 		Put(ctx context.Context, records []client.Record) error
 		drop(ctx context.Context) error
 	}
-	stored atomic.Int64
+	records, bytes atomic.Int64 // that were put
 }
 
 func (f *files) Writer(context.Context, int) (harness.Writer, error) { return f, nil }
 
 func (f *files) Put(ctx context.Context, records []client.Record) error {
-	err := f.to.Put(ctx, records)
-	if err == nil {
-		f.stored.Add(int64(len(records)))
+	if err := f.to.Put(ctx, records); err != nil {
+		return err
 	}
-	return err
+	bytes := 0
+	for _, r := range records {
+		bytes += len(r.Data)
+	}
+	f.records.Add(int64(len(records)))
+	f.bytes.Add(int64(bytes))
+	return nil
 }
 
 func (f *files) drop(ctx context.Context) error { return f.to.drop(ctx) }
 
 // Flush returns when everything is in files.
 func (f *files) Flush(ctx context.Context) error {
-	for want := f.stored.Load(); ; {
+	want, unit := f.records.Load(), "rows"
+	if !f.parquet {
+		want, unit = want+f.bytes.Load(), "bytes" // with a line break after each record
+	}
+	for {
 		there := int64(0)
 		err := f.each(func(path string) error {
-			n, err := f.records(path)
+			n, err := f.content(path)
 			there += n
 			return err
 		})
@@ -64,7 +73,7 @@ func (f *files) Flush(ctx context.Context) error {
 			return err
 		}
 		if err := retry.Wait(ctx, 50*time.Millisecond); err != nil {
-			return fmt.Errorf("only %d of %d records were delivered to files: %w", there, want, err)
+			return fmt.Errorf("only %d of %d %s were delivered to files: %w", there, want, unit, err)
 		}
 	}
 }
@@ -89,8 +98,10 @@ func (f *files) each(do func(path string) error) error {
 	})
 }
 
-// records are how many a file has, by its end: all have the same size.
-func (f *files) records(path string) (int64, error) {
+// content returns the rows of a Parquet file, or the uncompressed bytes of a gzip file. It reads only
+// the file's end, so that it takes no CPU time from the server. A gzip file counts one byte more,
+// because its last line may have no line break.
+func (f *files) content(path string) (int64, error) {
 	in, err := os.Open(path)
 	if err != nil {
 		return 0, err
@@ -100,7 +111,7 @@ func (f *files) records(path string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if filepath.Ext(path) == ".parquet" {
+	if f.parquet {
 		p, err := parquet.OpenFile(in, info.Size())
 		if err != nil {
 			return 0, fmt.Errorf("%s: %w", path, err)
@@ -111,8 +122,7 @@ func (f *files) records(path string) (int64, error) {
 	if _, err := in.ReadAt(end[:], info.Size()-4); err != nil {
 		return 0, fmt.Errorf("%s: %w", path, err)
 	}
-	line := int64(f.size + 1)
-	return (int64(binary.LittleEndian.Uint32(end[:])) + 1) / line, nil // the last line may have no end
+	return int64(binary.LittleEndian.Uint32(end[:])) + 1, nil
 }
 
 type row struct {
@@ -121,10 +131,10 @@ type row struct {
 
 func (f *files) readAll(context.Context) (all harness.Tally, err error) {
 	err = f.each(func(path string) error {
-		if filepath.Ext(path) == ".parquet" {
+		if f.parquet {
 			rows, err := parquet.ReadFile[row](path)
 			for _, r := range rows {
-				all.Add(harness.Tally{Records: 1, Bytes: int64(f.size), Sum: binary.BigEndian.Uint64([]byte(r.ID))})
+				all.Count([]byte(r.ID))
 			}
 			return err
 		}
@@ -143,5 +153,8 @@ func (f *files) readAll(context.Context) (all harness.Tally, err error) {
 		}
 		return lines.Err()
 	})
+	if f.parquet { // Rows do not keep the length of their JSON, so only their number and IDs are compared.
+		all.Bytes = f.bytes.Load()
+	}
 	return all, err
 }

@@ -97,7 +97,9 @@ func (k *kafka) ready(ctx context.Context) error {
 func (k *kafka) open(ctx context.Context, name string, l load) (topic, error) {
 	options := []kgo.Opt{
 		kgo.SeedBrokers(k.seeds...), kgo.DefaultProduceTopic(name), kgo.RequiredAcks(kgo.AllISRAcks()),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), // the data is random
+	}
+	if !l.events { // Random data does not shrink. Events get the client's default, Snappy.
+		options = append(options, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	}
 	if l.waits() {
 		options = append(options, kgo.ProducerLinger(0))

@@ -26,7 +26,7 @@ func limit(ctx context.Context, dir string, entry int, length time.Duration) (o 
 		}
 		defer func() { err = errors.Join(err, files[i].Close(), os.Remove(files[i].Name())) }()
 	}
-	src := harness.Pooled(entry)
+	src := harness.Random(entry)
 	begun := time.Now()
 	for time.Since(begun) < length && ctx.Err() == nil {
 		data := src.Take(1)[0].Data

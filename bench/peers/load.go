@@ -12,7 +12,8 @@ type load struct {
 	name, what string
 	callers    int
 	batch      int  // records that a caller has at once; 1: it puts one and waits until it is stored
-	size       int  // of a record's data
+	size       int  // of a random record's data
+	events     bool // the records are JSON events instead
 	aws        bool // Runnel is spoken to as the emulators are
 	files      bool // it counts when it is in files
 	partitions int  // set for a replay, which measures reading; for puts each system has the number that suits it
@@ -30,10 +31,10 @@ func (l load) waits() bool { return l.batch == 1 }
 
 // source returns new records for the load.
 func (l load) source() *harness.Source {
-	if l.files {
-		return harness.Words(l.size)
+	if l.events {
+		return harness.Events()
 	}
-	return harness.Pooled(l.size)
+	return harness.Random(l.size)
 }
 
 // run puts for about so long. Only single puts have a latency, because some clients do not wait for a batch.

@@ -117,7 +117,7 @@ func (q *queueRun) drain(ctx context.Context, records int64) (o harness.Outcome,
 		var waits []time.Duration
 		take := func(data []byte) {
 			if got.Count(data); q.paced {
-				waits = append(waits, time.Since(harness.DueTime(data)))
+				waits = append(waits, harness.Age(data, time.Now()))
 			}
 		}
 		for owed := int64(0); err == nil; {

@@ -10,6 +10,14 @@ func (s sample) rate() float64 {
 	return float64(s.Bytes) / s.Seconds
 }
 
+// recordRate is in records per second. Those of the bare loop are as large as the load's.
+func (s sample) recordRate(l load) float64 {
+	if s.System == bareLoop {
+		return s.rate() / float64(l.size)
+	}
+	return float64(s.Records) / s.Seconds
+}
+
 // samplesOf are those of a system under a load, by round.
 func samplesOf(all []sample, load, system string) map[int]sample {
 	found := map[int]sample{}

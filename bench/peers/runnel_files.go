@@ -20,12 +20,24 @@ const toRows = `{"ExtendedS3DestinationConfiguration": {
   }
 }}`
 
+// eventColumns hold every member of harness.Events.
+var eventColumns = []client.Column{
+	{Name: "id", Type: "string"},
+	{Name: "time", Type: "timestamp"},
+	{Name: "sequence", Type: "bigint"},
+	{Name: "user", Type: "struct<id:string,plan:string,session:string>"},
+	{Name: "context", Type: "struct<ip:string,country:string,locale:string,timezone:string,device:string,user_agent:string>"},
+	{Name: "type", Type: "string"},
+	{Name: "properties", Type: "struct<url:string,referrer:string,load_ms:int,query:string,results:int,page:int,sku:string,name:string," +
+		"quantity:int,price:double,order_id:string,payment:string,total:double,items:array<struct<sku:string,quantity:int,price:double>>," +
+		"stars:int,text:string>"},
+}
+
 // openFiles makes a delivery stream to a directory of the node.
 func (r *runnel) openFiles(ctx context.Context, c *client.Client, name string, l load) (topic, error) {
 	var err error
 	if l.name == rows.name {
-		columns := []client.Column{{Name: "id", Type: "string"}, {Name: "level", Type: "string"}, {Name: "path", Type: "string"}, {Name: "text", Type: "string"}}
-		if _, err = c.PutSchema(ctx, client.Schema{Database: "peers", Table: "rows", Columns: columns}); err == nil {
+		if _, err = c.PutSchema(ctx, client.Schema{Database: "peers", Table: "rows", Columns: eventColumns}); err == nil {
 			err = c.CreateDeliveryTo(ctx, name, "", fmt.Sprintf(toRows, name, fileMiB, int(fileAge.Seconds())))
 		}
 	} else {
@@ -34,7 +46,7 @@ func (r *runnel) openFiles(ctx context.Context, c *client.Client, name string, l
 	for err == nil {
 		var d client.DeliveryInfo
 		if d, err = c.DescribeDelivery(ctx, name); err == nil && d.Status == "ACTIVE" {
-			return &files{dir: filepath.Join(r.running.DataDir(0), "delivery", name), size: l.size, to: &deliveryStream{c, name}}, nil
+			return &files{dir: filepath.Join(r.running.DataDir(0), "delivery", name), parquet: l.name == rows.name, to: &deliveryStream{c, name}}, nil
 		}
 		err = errors.Join(err, retry.Wait(ctx, 100*time.Millisecond))
 	}

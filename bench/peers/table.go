@@ -26,10 +26,10 @@ func (r *results) table(l load) harness.Table {
 		if len(own) == 0 {
 			continue
 		}
-		rate := spreadIn(own, func(s sample) float64 { return s.rate() / float64(l.size) })
+		rate := spreadIn(own, func(s sample) float64 { return s.recordRate(l) })
 		row := []string{
 			name, fmt.Sprintf("%s (%s to %s)", figures.Grouped(rate.Median), figures.Grouped(rate.Min), figures.Grouped(rate.Max)),
-			fmt.Sprintf("%.1f", rate.Median*float64(l.size)/1e6), ratiosOf(ours, own, sample.rate).String(), "", "", "",
+			fmt.Sprintf("%.1f", spreadIn(own, sample.rate).Median/1e6), ratiosOf(ours, own, sample.rate).String(), "", "", "",
 		}
 		if name != bareLoop {
 			row[4], row[5], row[6] = waits(own), costs(own), writes(own)

@@ -18,6 +18,6 @@
 //	read, err := stream.ReadAll(ctx, harness.Subscribe)
 //	err = put.Check(read)
 //
-// To measure another system, start it with [Start] and give it a [Target]. To put other data, write
-// another constructor of [Source].
+// To measure another system, start it with [Start] and give it a [Target]. The data is [Random] bytes or
+// JSON [Events].
 package harness

@@ -2,7 +2,6 @@ package harness
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -35,7 +34,7 @@ type Puts struct {
 	Rate     float64 // records per second from all callers; 0 means as fast as possible
 	Duration time.Duration
 	Bytes    int64 // of data
-	Stamp    bool  // write into each record when it was due, for DueTime; needs 16 bytes of binary data
+	Stamp    bool  // write into each record when it was due, for Age; random records need 16 bytes
 }
 
 // Outcome is the result of a load.
@@ -95,14 +94,11 @@ func (r *putRun) Next(caller int, due time.Time) *load.Batch {
 	b := &load.Batch{Records: r.source.Take(r.Batch), Encoded: r.callers[caller].writer}
 	if r.Stamp {
 		for _, record := range b.Records {
-			binary.BigEndian.PutUint64(record.Data[8:], uint64(due.UnixNano()))
+			stamp(record.Data, due)
 		}
 	}
 	return b
 }
-
-// DueTime returns when the put of a stamped record was due.
-func DueTime(data []byte) time.Time { return time.Unix(0, int64(binary.BigEndian.Uint64(data[8:]))) }
 
 // Put uses the context of the run. That of the call ends when Put returns, which would make an
 // asynchronous client drop the records that it has buffered.

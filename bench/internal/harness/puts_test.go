@@ -1,12 +1,8 @@
 package harness
 
 import (
-	"bytes"
-	"compress/flate"
 	"context"
-	"encoding/json"
 	"errors"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -54,7 +50,7 @@ func TestAcknowledgedRecordsAreCounted(t *testing.T) {
 	for _, loses := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			m := &memory{loses: loses}
-			o, err := Puts{Callers: 4, Batch: 10, Duration: 5 * time.Millisecond}.Run(t.Context(), m, Pooled(100))
+			o, err := Puts{Callers: 4, Batch: 10, Duration: 5 * time.Millisecond}.Run(t.Context(), m, Random(100))
 			if err != nil || o.Records != 200 || o.Bytes != 100*o.Records || len(o.Latencies) != 20 || o.Latencies.At(1) != time.Millisecond {
 				t.Fatalf("%+v, %v", o, err)
 			}
@@ -72,7 +68,7 @@ func TestPacedPutsAreStampedAndEndAtTheirBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, begun := &memory{}, time.Now()
 		o, err := Puts{Callers: 4, Batch: 10, Rate: 100, Bytes: 120 * 16, Stamp: true}.Run(t.Context(), m, Random(16))
-		if last := DueTime(m.last).Sub(begun); err != nil || o.Records != 120 || last != 1100*time.Millisecond {
+		if last := -Age(m.last, begun); err != nil || o.Records != 120 || last != 1100*time.Millisecond {
 			t.Errorf("%d records, the last due after %v: %v", o.Records, last, err)
 		}
 	})
@@ -116,37 +112,11 @@ func TestCheckNoticesOtherRecords(t *testing.T) {
 
 // Asynchronous clients keep the records that they were given.
 func TestRecordsAreNotOverwritten(t *testing.T) {
-	src := Pooled(16)
+	src := Random(16)
 	first := src.Take(3)
 	data := string(first[2].Data)
 	again := src.Take(3)
 	if string(first[2].Data) != data || first[2].Data[7] != 2 || again[0].Data[7] != 3 || again[0].PartitionKey != "key-3" {
 		t.Errorf("%v, %v", first, again)
-	}
-}
-
-func TestRandomDataDoesNotCompress(t *testing.T) {
-	var packed bytes.Buffer
-	w, _ := flate.NewWriter(&packed, flate.BestCompression)
-	src := Random(1021)
-	for range 20 {
-		_, _ = w.Write(src.Take(1)[0].Data[8:])
-	}
-	if err := w.Close(); err != nil || packed.Len() < 20*1013 {
-		t.Errorf("compressed to %d bytes: %v", packed.Len(), err)
-	}
-}
-
-func TestWordsAreNumberedJSON(t *testing.T) {
-	var sums [2]Tally
-	for i, r := range Words(200).Take(2) {
-		var row struct{ ID, Text string }
-		if err := json.Unmarshal(r.Data, &row); err != nil || len(r.Data) != 200 || len(row.ID) != 8 || !strings.Contains(row.Text, " ") {
-			t.Errorf("%s: %v", r.Data, err)
-		}
-		sums[i].Count(r.Data)
-	}
-	if sums[0].Sum == sums[1].Sum {
-		t.Error("two records have the same number")
 	}
 }
