@@ -152,7 +152,7 @@ func (m *Machine) checkConsumerLimit(s *Stream, l Limits) *stream.Error {
 		most = l.ConsumersCommitted
 	}
 	if most > 0 && len(s.Consumers(m.sys.timeMs))+int(s.settings.Queues) >= int(most) {
-		return m.cfg.Account.tooManyConsumers(s.Name, most)
+		return m.reject(s.Name).TooManyConsumers(most)
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func (m *Machine) registerConsumer(c *RegisterConsumer, answer *any) *stream.Err
 		return m.cfg.Account.NotActive(c.Stream, old.Status)
 	}
 	if _, taken := old.Consumer(c.Name, 0, m.sys.timeMs); taken {
-		return m.cfg.Account.consumerExists(c.Stream, c.Name)
+		return m.reject(c.Stream).ConsumerExists(c.Name)
 	}
 	if err := m.checkConsumerLimit(old, c.Limits); err != nil {
 		return err
@@ -179,9 +179,9 @@ func (m *Machine) registerConsumer(c *RegisterConsumer, answer *any) *stream.Err
 	}
 	switch {
 	case c.Limits.ConsumersCreating > 0 && creating >= int(c.Limits.ConsumersCreating):
-		return m.cfg.Account.tooManyConsumersCreating(c.Stream, c.Limits.ConsumersCreating)
+		return m.reject(c.Stream).TooManyConsumersCreating(c.Limits.ConsumersCreating)
 	case len(c.Tags) > MaxTags:
-		return m.cfg.Account.tooManyTags(c.Stream)
+		return m.reject(c.Stream).TooManyTags(MaxTags)
 	}
 	// The one of this name that is gone may not have been dropped yet.
 	last := old.settings.LastConsumerSec

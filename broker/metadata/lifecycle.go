@@ -119,7 +119,7 @@ func (m *Machine) deleteStream(c *DeleteStream) *stream.Error {
 		return m.cfg.Account.hasQueues(old)
 	}
 	if n := len(old.Consumers(m.sys.timeMs)); n > 0 && !c.EnforceConsumers {
-		return m.cfg.Account.hasConsumers(c.Name, n)
+		return m.reject(c.Name).HasConsumers(n)
 	}
 	if channel := m.channelOf(c.Name); channel != nil {
 		return m.cfg.Account.hasChannel(c.Name, channel.Name)

@@ -13,7 +13,7 @@ const maxScaleTarget = 10_000
 func (m *Machine) provisioned(name string) (*Stream, *stream.Error) {
 	s, err := m.active(name)
 	if err == nil && s.settings.Mode == OnDemand {
-		return nil, m.cfg.Account.onDemandOnly(name)
+		return nil, m.reject(name).OnDemandOnly()
 	}
 	return s, err
 }
@@ -82,11 +82,11 @@ func (m *Machine) updateShardCount(c *UpdateShardCount, answer *any) *stream.Err
 	current, target := len(old.open), int(c.Target)
 	least, most := (current+1)/2, min(2*current, maxScaleTarget)
 	if target < max(least, 1) || target > most {
-		return m.cfg.Account.scaleOutOfRange(c.Name, current, target, least, most)
+		return m.reject(c.Name).ScaleOutOfRange(current, target, least, most)
 	}
 	scaled := slices.DeleteFunc(slices.Clone(old.ScaledMs), func(ms int64) bool { return ms <= m.sys.timeMs-msPerDay })
 	if c.Limits.ScalesPerDay > 0 && len(scaled) >= int(c.Limits.ScalesPerDay) {
-		return m.cfg.Account.scaleTooOften(c.Name, c.Limits.ScalesPerDay)
+		return m.reject(c.Name).ScaleTooOften(c.Limits.ScalesPerDay)
 	}
 	if err := m.checkShardLimit(c.Name, c.Limits, target-current); err != nil {
 		return err

@@ -136,17 +136,17 @@ func (m *Machine) checkNewSettings(c *CreateStream) *stream.Error {
 	set := &c.Settings
 	switch {
 	case set.Mode == OnDemand && c.Limits.OnDemand > 0 && m.onDemand >= int(c.Limits.OnDemand) && !stream.BehindDelivery(c.Name):
-		return m.cfg.Account.tooManyOnDemand(c.Name, c.Limits.OnDemand)
+		return m.reject(c.Name).TooManyOnDemand(c.Limits.OnDemand)
 	case set.Mode != OnDemand && set.ScatterKeys:
-		return m.cfg.Account.scatterNeedsOnDemand(c.Name)
+		return m.reject(c.Name).ScatterNeedsOnDemand()
 	case set.Mode != OnDemand && set.WarmMiBps > 0:
-		return m.cfg.Account.warmNeedsOnDemand(c.Name)
+		return m.reject(c.Name).WarmNeedsOnDemand()
 	case set.WarmMiBps > 0 && !m.commitment.Holds(m.sys.timeMs):
-		return m.cfg.Account.warmNeedsCommitment(c.Name)
+		return m.reject(c.Name).WarmNeedsCommitment()
 	case set.WarmMiBps > MaxWarmMiBps:
 		return errTooWarm(set.WarmMiBps)
 	case len(set.Tags) > MaxTags:
-		return m.cfg.Account.tooManyTags(c.Name)
+		return m.reject(c.Name).TooManyTags(MaxTags)
 	}
 	if set.MaxRecordKiB == 0 {
 		return nil
@@ -166,23 +166,23 @@ func (m *Machine) setMode(c *SetMode) *stream.Error {
 	set := *old.settings
 	switch {
 	case c.WarmMiBps > 0 && c.Mode != OnDemand:
-		return m.cfg.Account.warmNeedsOnDemand(c.Name)
+		return m.reject(c.Name).WarmNeedsOnDemand()
 	case c.WarmMiBps > 0 && !m.commitment.Holds(m.sys.timeMs):
-		return m.cfg.Account.warmNeedsCommitment(c.Name)
+		return m.reject(c.Name).WarmNeedsCommitment()
 	case c.WarmMiBps > MaxWarmMiBps:
 		return errTooWarm(c.WarmMiBps)
 	case c.Mode != OnDemand && set.Queues > 0:
 		return m.cfg.Account.hasQueues(old)
 	case c.Mode != OnDemand && set.ScatterKeys:
-		return m.cfg.Account.scatterNeedsOnDemand(c.Name)
+		return m.reject(c.Name).ScatterNeedsOnDemand()
 	}
 	if c.Mode != set.Mode {
 		set.SwitchedMs = m.recent(set.SwitchedMs)
 		switch {
 		case c.Limits.SwitchesPerDay > 0 && len(set.SwitchedMs) >= int(c.Limits.SwitchesPerDay):
-			return m.cfg.Account.switchedTooOften(c.Name, c.Limits.SwitchesPerDay)
+			return m.reject(c.Name).SwitchedTooOften(c.Limits.SwitchesPerDay)
 		case c.Mode == OnDemand && c.Limits.OnDemand > 0 && m.onDemand >= int(c.Limits.OnDemand):
-			return m.cfg.Account.tooManyOnDemand(c.Name, c.Limits.OnDemand)
+			return m.reject(c.Name).TooManyOnDemand(c.Limits.OnDemand)
 		}
 		if c.Limits.SwitchesPerDay > 0 {
 			set.SwitchedMs = append(set.SwitchedMs, m.sys.timeMs)
@@ -202,9 +202,9 @@ func (m *Machine) setWarmThroughput(c *SetWarmThroughput) *stream.Error {
 	set := *old.settings
 	switch {
 	case set.Mode != OnDemand:
-		return m.cfg.Account.warmNeedsOnDemand(c.Name)
+		return m.reject(c.Name).WarmNeedsOnDemand()
 	case !m.commitment.Holds(m.sys.timeMs):
-		return m.cfg.Account.warmNeedsCommitment(c.Name)
+		return m.reject(c.Name).WarmNeedsCommitment()
 	case c.MiBps > MaxWarmMiBps:
 		return errTooWarm(c.MiBps)
 	}
@@ -228,13 +228,13 @@ func (m *Machine) setEncryption(c *SetEncryption) *stream.Error {
 	case !c.On && set.KeyID == "":
 		return nil // it has ended
 	case !c.On && set.KeyID != c.KeyID:
-		return m.cfg.Account.otherKey(c.Name, c.KeyID)
+		return m.reject(c.Name).OtherKey(c.KeyID)
 	}
 	if c.On {
 		set.RekeyedMs = m.recent(set.RekeyedMs)
 		if c.Limits.RekeysPerDay > 0 {
 			if len(set.RekeyedMs) >= int(c.Limits.RekeysPerDay) {
-				return m.cfg.Account.rekeyedTooOften(c.Name, c.Limits.RekeysPerDay)
+				return m.reject(c.Name).RekeyedTooOften(c.Limits.RekeysPerDay)
 			}
 			set.RekeyedMs = append(set.RekeyedMs, m.sys.timeMs)
 		}
@@ -244,7 +244,7 @@ func (m *Machine) setEncryption(c *SetEncryption) *stream.Error {
 		op.Kind = OpSeal
 		set.KeyID = c.KeyID
 		if set.DataKeys = m.withDataKey(old, c.Wrapped); len(set.DataKeys) > maxDataKeys {
-			return m.cfg.Account.tooManyDataKeys(c.Name)
+			return m.reject(c.Name).TooManyDataKeys(maxDataKeys)
 		}
 	}
 	s := m.configure(old, set)
@@ -263,7 +263,7 @@ func (m *Machine) setDistribution(c *SetDistribution) *stream.Error {
 	case old.Status != Active && old.Status != Updating:
 		return m.cfg.Account.NotActive(c.Name, old.Status)
 	case c.Scatter && old.settings.Mode != OnDemand:
-		return m.cfg.Account.scatterNeedsOnDemand(c.Name)
+		return m.reject(c.Name).ScatterNeedsOnDemand()
 	}
 	set := *old.settings
 	set.ScatterKeys = c.Scatter
@@ -332,7 +332,7 @@ func (m *Machine) tag(c *SetTags) *stream.Error {
 		set := *old.settings
 		set.Tags = withTags(withoutTags(set.Tags, c.Remove), c.Set...)
 		if len(set.Tags) > MaxTags {
-			return m.cfg.Account.tooManyTags(old.Name)
+			return m.reject(old.Name).TooManyTags(MaxTags)
 		}
 		m.put(old, m.configure(old, set))
 		return nil
@@ -343,7 +343,7 @@ func (m *Machine) tag(c *SetTags) *stream.Error {
 	}
 	consumer.Tags = withTags(withoutTags(consumer.Tags, c.Remove), c.Set...)
 	if len(consumer.Tags) > MaxTags {
-		return m.cfg.Account.tooManyTags(old.Name)
+		return m.reject(old.Name).TooManyTags(MaxTags)
 	}
 	m.replaceConsumer(old, consumer)
 	return nil

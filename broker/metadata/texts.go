@@ -1,6 +1,9 @@
 package metadata
 
-import "github.com/runnel-io/runnel/stream"
+import (
+	"github.com/runnel-io/runnel/broker/metadata/internal/rejection"
+	"github.com/runnel-io/runnel/stream"
+)
 
 // Account is in whose name streams are refused: its id and region are part of
 // the texts that the API defines. Streams are given by their full names; those of
@@ -15,6 +18,12 @@ func (a Account) Realm() stream.Realm { return stream.Realm{Account: a.ID, Regio
 func (a Account) of(full string) (Account, string) {
 	r, name := a.Realm().Split(a.Realm().Shown(full))
 	return Account{r.Account, r.Region}, name
+}
+
+// reject returns the source of errors about the stream with a full name.
+func (m *Machine) reject(full string) rejection.Stream {
+	a, name := m.cfg.Account.of(full)
+	return rejection.Stream{Account: a.ID, Region: a.Region, Name: name}
 }
 
 // NoStream says that there is no stream of that name.
@@ -98,19 +107,6 @@ func (a Account) notAdjacent(c *MergeShards) *stream.Error {
 		stream.ShardName(c.Shard), stream.ShardName(c.Adjacent), name, a.ID)
 }
 
-func (a Account) scaleTooOften(name string, limit uint32) *stream.Error {
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeLimitExceeded,
-		"Stream %s under account %s has been scaled %d times within the last 24 hours, which is the limit.", name, a.ID, limit)
-}
-
-func (a Account) scaleOutOfRange(name string, current, target, least, most int) *stream.Error {
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeLimitExceeded,
-		"UpdateShardCount cannot change stream %s under account %s from %d to %d open shards: the target must be from %d to %d.",
-		name, a.ID, current, target, least, most)
-}
-
 func retentionTooShort(hours int) *stream.Error {
 	return stream.Errorf(stream.CodeInvalidArgument,
 		"Minimum allowed retention period is %d hours. Requested retention period (%d hours) is too short.",
@@ -165,87 +161,6 @@ func (a Account) ConsumerNotActive(name string, c *Consumer) *stream.Error {
 	a, name = a.of(name)
 	return stream.Errorf(stream.CodeInUse, "Consumer %s with creation timestamp %d under stream %s, account %s is not in ACTIVE status.",
 		c.Name, c.CreatedSec, name, a.ID)
-}
-
-func (a Account) consumerExists(name, consumer string) *stream.Error {
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeInUse, "Consumer %s of stream %s under account %s already exists.", consumer, name, a.ID)
-}
-
-func (a Account) hasConsumers(name string, n int) *stream.Error {
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeInUse, "Stream %s under account %s has %d registered consumers. "+
-		"Deregister them, or set EnforceConsumerDeletion.", name, a.ID, n)
-}
-
-func (a Account) tooManyConsumers(name string, limit uint32) *stream.Error {
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeLimitExceeded, "Stream %s under account %s has %d registered consumers, which is the limit.", name, a.ID, limit)
-}
-
-func (a Account) tooManyConsumersCreating(name string, limit uint32) *stream.Error {
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeLimitExceeded,
-		"Stream %s under account %s has %d consumers in CREATING state, which is the limit.", name, a.ID, limit)
-}
-
-// The real service says 10, a number of its past, where it allows 50.
-func (a Account) tooManyTags(name string) *stream.Error {
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeInvalidArgument, "Failed to add tags to stream %s under account %s "+
-		"because a given stream cannot have more than %d tags associated with it.", name, a.ID, MaxTags)
-}
-
-func (a Account) tooManyOnDemand(name string, limit uint32) *stream.Error {
-	a, _ = a.of(name)
-	return stream.Errorf(stream.CodeLimitExceeded,
-		"This request would exceed the limit of %d on-demand streams for the account %s in %s.", limit, a.ID, a.Region)
-}
-
-func (a Account) switchedTooOften(name string, limit uint32) *stream.Error {
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeLimitExceeded,
-		"The mode of stream %s under account %s has been switched %d times within the last 24 hours, which is the limit.", name, a.ID, limit)
-}
-
-func (a Account) tooManyDataKeys(name string) *stream.Error {
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeLimitExceeded,
-		"Encryption of stream %s under account %s has been started %d times, which is the limit while records under each data key are retained.", name, a.ID, maxDataKeys)
-}
-
-func (a Account) rekeyedTooOften(name string, limit uint32) *stream.Error {
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeLimitExceeded,
-		"Encryption of stream %s under account %s has been changed %d times within the last 24 hours, which is the limit.", name, a.ID, limit)
-}
-
-func (a Account) otherKey(name, key string) *stream.Error {
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeInvalidArgument, "Stream %s under account %s is not encrypted with key %s.", name, a.ID, key)
-}
-
-func (a Account) scatterNeedsOnDemand(name string) *stream.Error {
-	_, name = a.of(name)
-	return stream.Errorf(stream.CodeInvalidArgument,
-		"RecordDistributionStrategy=AUTO is only supported for on-demand streams. Stream [%s] is using PROVISIONED mode.", name)
-}
-
-func (a Account) warmNeedsOnDemand(name string) *stream.Error {
-	_, name = a.of(name)
-	return stream.Errorf(stream.CodeInvalidArgument,
-		"WarmThroughputMiBps is only supported for on-demand streams. Stream [%s] is using PROVISIONED mode.", name)
-}
-
-func (a Account) warmNeedsCommitment(name string) *stream.Error {
-	_, name = a.of(name)
-	return stream.Errorf(stream.CodeInvalidArgument,
-		"WarmThroughputMiBps of stream [%s] needs the account's MinimumThroughputBillingCommitment to be ENABLED.", name)
-}
-
-func (a Account) onDemandOnly(name string) *stream.Error {
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeValidation, "Request is invalid. Stream %s under account %s is in On-Demand mode.", name, a.ID)
 }
 
 // Subscribed tells that another subscription reads a shard for a consumer.

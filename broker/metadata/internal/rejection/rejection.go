@@ -1,0 +1,101 @@
+// Package rejection words the errors with which the metadata rejects a change of a stream. Clients
+// of the Kinesis API may match these texts, so they must not change.
+package rejection
+
+import "github.com/runnel-io/runnel/stream"
+
+// Stream is a stream as its owner knows it. Name has no account or region.
+type Stream struct{ Account, Region, Name string }
+
+// ScaleTooOften rejects a change of the shard count beyond the daily limit.
+func (s Stream) ScaleTooOften(limit uint32) *stream.Error {
+	return stream.Errorf(stream.CodeLimitExceeded,
+		"Stream %s under account %s has been scaled %d times within the last 24 hours, which is the limit.", s.Name, s.Account, limit)
+}
+
+// ScaleOutOfRange rejects a target shard count outside least to most.
+func (s Stream) ScaleOutOfRange(current, target, least, most int) *stream.Error {
+	return stream.Errorf(stream.CodeLimitExceeded,
+		"UpdateShardCount cannot change stream %s under account %s from %d to %d open shards: the target must be from %d to %d.",
+		s.Name, s.Account, current, target, least, most)
+}
+
+// ConsumerExists rejects a second consumer with the same name.
+func (s Stream) ConsumerExists(consumer string) *stream.Error {
+	return stream.Errorf(stream.CodeInUse, "Consumer %s of stream %s under account %s already exists.", consumer, s.Name, s.Account)
+}
+
+// HasConsumers rejects the deletion of a stream with registered consumers.
+func (s Stream) HasConsumers(n int) *stream.Error {
+	return stream.Errorf(stream.CodeInUse, "Stream %s under account %s has %d registered consumers. "+
+		"Deregister them, or set EnforceConsumerDeletion.", s.Name, s.Account, n)
+}
+
+// TooManyConsumers rejects a consumer beyond the limit.
+func (s Stream) TooManyConsumers(limit uint32) *stream.Error {
+	return stream.Errorf(stream.CodeLimitExceeded, "Stream %s under account %s has %d registered consumers, which is the limit.", s.Name, s.Account, limit)
+}
+
+// TooManyConsumersCreating rejects a consumer while too many are being registered.
+func (s Stream) TooManyConsumersCreating(limit uint32) *stream.Error {
+	return stream.Errorf(stream.CodeLimitExceeded,
+		"Stream %s under account %s has %d consumers in CREATING state, which is the limit.", s.Name, s.Account, limit)
+}
+
+// TooManyTags rejects tags beyond the limit. AWS's own text says 10, although it allows 50.
+func (s Stream) TooManyTags(limit int) *stream.Error {
+	return stream.Errorf(stream.CodeInvalidArgument, "Failed to add tags to stream %s under account %s "+
+		"because a given stream cannot have more than %d tags associated with it.", s.Name, s.Account, limit)
+}
+
+// TooManyOnDemand rejects an on-demand stream beyond the account's limit.
+func (s Stream) TooManyOnDemand(limit uint32) *stream.Error {
+	return stream.Errorf(stream.CodeLimitExceeded,
+		"This request would exceed the limit of %d on-demand streams for the account %s in %s.", limit, s.Account, s.Region)
+}
+
+// SwitchedTooOften rejects a change of mode beyond the daily limit.
+func (s Stream) SwitchedTooOften(limit uint32) *stream.Error {
+	return stream.Errorf(stream.CodeLimitExceeded,
+		"The mode of stream %s under account %s has been switched %d times within the last 24 hours, which is the limit.", s.Name, s.Account, limit)
+}
+
+// TooManyDataKeys rejects a start of encryption when the stream has too many data keys.
+func (s Stream) TooManyDataKeys(limit int) *stream.Error {
+	return stream.Errorf(stream.CodeLimitExceeded,
+		"Encryption of stream %s under account %s has been started %d times, which is the limit while records under each data key are retained.", s.Name, s.Account, limit)
+}
+
+// RekeyedTooOften rejects a start of encryption beyond the daily limit.
+func (s Stream) RekeyedTooOften(limit uint32) *stream.Error {
+	return stream.Errorf(stream.CodeLimitExceeded,
+		"Encryption of stream %s under account %s has been changed %d times within the last 24 hours, which is the limit.", s.Name, s.Account, limit)
+}
+
+// OtherKey rejects stopping encryption with a key that is not in use.
+func (s Stream) OtherKey(key string) *stream.Error {
+	return stream.Errorf(stream.CodeInvalidArgument, "Stream %s under account %s is not encrypted with key %s.", s.Name, s.Account, key)
+}
+
+// ScatterNeedsOnDemand rejects automatic record distribution for a provisioned stream.
+func (s Stream) ScatterNeedsOnDemand() *stream.Error {
+	return stream.Errorf(stream.CodeInvalidArgument,
+		"RecordDistributionStrategy=AUTO is only supported for on-demand streams. Stream [%s] is using PROVISIONED mode.", s.Name)
+}
+
+// WarmNeedsOnDemand rejects warm throughput for a provisioned stream.
+func (s Stream) WarmNeedsOnDemand() *stream.Error {
+	return stream.Errorf(stream.CodeInvalidArgument,
+		"WarmThroughputMiBps is only supported for on-demand streams. Stream [%s] is using PROVISIONED mode.", s.Name)
+}
+
+// WarmNeedsCommitment rejects warm throughput without a billing commitment.
+func (s Stream) WarmNeedsCommitment() *stream.Error {
+	return stream.Errorf(stream.CodeInvalidArgument,
+		"WarmThroughputMiBps of stream [%s] needs the account's MinimumThroughputBillingCommitment to be ENABLED.", s.Name)
+}
+
+// OnDemandOnly rejects resharding an on-demand stream.
+func (s Stream) OnDemandOnly() *stream.Error {
+	return stream.Errorf(stream.CodeValidation, "Request is invalid. Stream %s under account %s is in On-Demand mode.", s.Name, s.Account)
+}
