@@ -75,6 +75,7 @@ func samples() []Command {
 		&SetDocument{Name: "n", Version: 3, Value: []byte{4}},
 		&UpdateDelivery{Name: "n", Version: 3, Definition: []byte{4}},
 		&AddGroups{Kind: 1, Count: 300, Homes: []string{"a", "b"}},
+		&SetCompression{Name: "n", Compression: 3},
 		&SetQueue{Document: "queue/q", Stream: "s", StreamID: 300, Old: []byte("a"), New: []byte("b"), Limits: l},
 	}
 }

@@ -61,6 +61,7 @@ var commandTable = newTable(
 	define(48, (*Machine).setDocument, traits{rate: perAccount(100)}),
 	define(49, (*Machine).updateDelivery, traits{rate: perAccount(5)}),
 	define(50, (*Machine).addGroups, traits{blockedByBackup: true, minVersion: VersionKinds}),
+	define(51, (*Machine).setCompression, traits{rate: perStream(5), minVersion: VersionRepair}),
 	define(160, (*Machine).setQueue, traits{rate: perAccount(100), freesSpace: true, blockedByBackup: true, minVersion: VersionJournal}),
 )
 

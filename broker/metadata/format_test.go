@@ -74,6 +74,7 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 		name + "03" + "0104",
 		name + "03" + "0104",
 		"01" + "ac02" + "02" + "0161" + "0162",
+		name + "03",
 		"0771756575652f71" + "0173" + "ac02" + "0161" + "0162" + limits,
 	}
 	for i, c := range samples() {

@@ -3,6 +3,7 @@ package metadata
 import (
 	"fmt"
 
+	"github.com/runnel-io/runnel/internal/domain/compression"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -17,7 +18,7 @@ const (
 	VersionDense   = 3 // and their headers
 	VersionKinds   = 4 // data groups of kinds other than KindShards
 	VersionJournal = 5 // the journal, one pack per entry and stream, tiering, and queues
-	VersionRepair  = 6 // accepted losses of records, and caps on stored bytes and regions
+	VersionRepair  = 6 // accepted losses of records, caps on stored bytes and regions, and compression
 )
 
 // Readable returns an error if this binary does not support the format version in use.
@@ -33,10 +34,18 @@ func (t *Topology) Readable() error {
 // The leader must call it before proposing c, because an older binary halts at a log entry
 // that it cannot decode.
 func (m *Machine) CheckVersion(c Command) error {
-	if err := m.Topology().requireVersion(specOf(c).minVersion); err != nil {
+	if err := m.Topology().requireVersion(minVersionOf(c)); err != nil {
 		return err
 	}
 	return nil
+}
+
+// minVersionOf returns the format version that a binary must support to decode c.
+func minVersionOf(c Command) uint32 {
+	if create, ok := c.(*CreateStream); ok && create.Settings.Compression != compression.Default {
+		return VersionRepair
+	}
+	return specOf(c).minVersion
 }
 
 func (t *Topology) requireVersion(needed uint32) *stream.Error {

@@ -267,7 +267,7 @@ func (m *Machine) ApplyBatch(b *storage.Batch, entries []raftlog.Committed) ([]a
 // apply changes the state, or refuses and changes nothing.
 func (m *Machine) apply(c Command, answer *any) *stream.Error {
 	spec := specOf(c)
-	if err := m.topology.requireVersion(spec.minVersion); err != nil {
+	if err := m.topology.requireVersion(minVersionOf(c)); err != nil {
 		return err
 	}
 	if spec.blockedByBackup && m.freeze.holds(m.sys.timeMs) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/domain/compression"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -71,14 +72,15 @@ type Settings struct {
 	// LastConsumerSec is the greatest creation second of a consumer that is no more:
 	// one of the same name that comes after it gets another.
 	LastConsumerSec int64
-	Queues          uint32 // the number of queues on the stream; see SetQueue
+	Queues          uint32              // the number of queues on the stream; see SetQueue
+	Compression     compression.Setting // as chosen; see Machine.Compression
 }
 
 // newSettings are what a new stream begins with.
 func newSettings(asked Settings) *Settings {
 	return &Settings{
 		Mode: asked.Mode, MaxRecordKiB: asked.MaxRecordKiB, WarmMiBps: asked.WarmMiBps, ScatterKeys: asked.ScatterKeys,
-		Tags: withTags(nil, asked.Tags...),
+		Tags: withTags(nil, asked.Tags...), Compression: asked.Compression,
 	}
 }
 
@@ -145,6 +147,8 @@ func (m *Machine) checkNewSettings(c *CreateStream) *stream.Error {
 		return m.reject(c.Name).WarmNeedsCommitment()
 	case set.WarmMiBps > MaxWarmMiBps:
 		return errTooWarm(set.WarmMiBps)
+	case set.Compression.Check() != nil:
+		return set.Compression.Check()
 	case len(set.Tags) > MaxTags:
 		return m.reject(c.Name).TooManyTags(MaxTags)
 	}

@@ -22,6 +22,7 @@ func (s *Settings) fields(f *codec) {
 	f.time(&s.LastConsumerSec)
 	f.dataKeys(&s.DataKeys)
 	f.added(1, &s.Queues)
+	f.added(2, (*uint32)(&s.Compression))
 }
 
 func (f *codec) tags(v *[]Tag) {
