@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/tier"
 	"github.com/runnel-io/runnel/internal/domain/tier/tiertest"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -68,7 +69,7 @@ func (n *tieredNode) must(err error) {
 func (n *tieredNode) fill(seconds, recordBytes int) {
 	for range 4 * seconds {
 		key := fmt.Sprintf("%06d", len(n.want))
-		n.put("s", key, strings.Repeat("x", recordBytes))
+		n.put("s", key, string(testenv.Noise(key, recordBytes)))
 		n.want = append(n.want, key)
 		time.Sleep(time.Second / 4)
 	}

@@ -108,8 +108,8 @@ func appendKeysAndData(dst []byte, records []Record) []byte {
 // it was parsed from, which must not change while the Block or any of its records, including
 // partition keys, is in use. The zero Block has no records. A Block is safe for concurrent use.
 //
-// A sealed (encrypted) Block exposes only its header and yields no records. Use DataKey.Open to
-// decrypt it.
+// A sealed (encrypted) or compressed Block exposes only its header and yields no records. Use
+// DataKey.Open to decrypt it, and then Expand.
 type Block struct {
 	header BlockHeader
 	b      []byte
@@ -117,20 +117,18 @@ type Block struct {
 }
 
 // ParseBlock verifies the version, structure and checksum of b, which must be exactly one block as
-// sent to readers, not a sealed one. It does not copy b, and allocates only on failure. Errors have
-// CodeCorrupt.
+// sent to readers, not a sealed or compressed one. It does not copy b, and allocates only on failure.
+// Errors have CodeCorrupt.
 func ParseBlock(b []byte) (Block, error) {
-	block, err := parse(b)
-	if err == nil && block.Sealed() {
-		return Block{}, Errorf(CodeCorrupt, "block of %d bytes is still encrypted", len(b))
-	}
-	if err == nil && block.Lost() {
-		return Block{}, Errorf(CodeCorrupt, "block of %d bytes stands for lost records", len(b))
+	block, err := ParseCompressedBlock(b)
+	if err == nil && block.Compressed() {
+		return Block{}, Errorf(CodeCorrupt, "block of %d bytes is still compressed", len(b))
 	}
 	return block, err
 }
 
-// ParseStoredBlock is like ParseBlock, for a block read from storage, which may be sealed.
+// ParseStoredBlock is like ParseBlock, for a block read from storage, which may be sealed or
+// compressed.
 func ParseStoredBlock(b []byte) (Block, error) {
 	block, err := parse(b)
 	if err == nil && b[1] == formOpened {
@@ -161,7 +159,7 @@ func parse(b []byte) (block Block, err error) {
 func (b *Block) wrap(encoded []byte) error {
 	b.b, b.key = encoded, 0
 	version, form := encoded[0], encoded[1]
-	if version != blockVersion || form > formLost || encoded[2] != 0 || encoded[3] != 0 {
+	if version != blockVersion || form > formLost || encoded[2] > flagCompressed || encoded[3] != 0 {
 		return Errorf(CodeCorrupt, "block has unknown version %d or form %d", version, form)
 	}
 	h := &b.header
@@ -180,6 +178,9 @@ func (b *Block) wrap(encoded []byte) error {
 	}
 	if form == formLost {
 		return b.checkLost()
+	}
+	if b.Compressed() {
+		return b.checkCompressed(len(encoded) - BlockOverhead)
 	}
 	return b.checkPlain()
 }
@@ -237,7 +238,7 @@ func (b Block) All() iter.Seq2[Position, Record] { return b.From(0) }
 // record.
 func (b Block) From(p Position) iter.Seq2[Position, Record] {
 	return func(yield func(Position, Record) bool) {
-		if b.Sealed() || b.Lost() {
+		if b.Sealed() || b.Lost() || b.Compressed() {
 			return
 		}
 		at := blockHeaderSize + int(b.header.Count)*blockEntrySize

@@ -19,7 +19,7 @@ func AppendLostBlock(dst []byte, h BlockHeader, size int) []byte {
 func (b Block) Lost() bool { return len(b.b) > 0 && b.b[1] == formLost }
 
 func (b *Block) checkLost() error {
-	if b.header.Count == 0 || b.header.Bytes != 0 {
+	if b.header.Count == 0 || b.header.Bytes != 0 || b.Compressed() {
 		return Errorf(CodeCorrupt, "block of %d lost records declares %d bytes", b.header.Count, b.header.Bytes)
 	}
 	return nil

@@ -143,16 +143,24 @@ func AppendSealedBlock(dst []byte, h BlockHeader, records []Record, shard ShardI
 	size := BlockSize(records)
 	dst = slices.Grow(dst, size+SealOverhead)
 	begin := len(dst)
-	dst = appendHeader(dst, formSealed, h, records)
-	dst = binary.LittleEndian.AppendUint32(dst, seal.key)
-	dst = append(dst, seal.check[:]...)
-	dst = append(dst, seal.salt[:]...)
-	dst = binary.LittleEndian.AppendUint64(dst, seal.count.Add(1)-1)
-	seal.bytes.Add(uint64(size))
-	plain := len(dst)
-	dst = appendRecords(dst, records)
+	dst = seal.appendHeader(appendHeader(dst, formSealed, h, records), size)
+	return seal.finish(appendRecords(dst, records), begin, shard)
+}
+
+// appendHeader completes the header of a sealed block of about size bytes, which uses up one nonce.
+func (s *Seal) appendHeader(dst []byte, size int) []byte {
+	dst = binary.LittleEndian.AppendUint32(dst, s.key)
+	dst = append(dst, s.check[:]...)
+	dst = append(dst, s.salt[:]...)
+	s.bytes.Add(uint64(size))
+	return binary.LittleEndian.AppendUint64(dst, s.count.Add(1)-1)
+}
+
+// finish encrypts the body of the block at dst[begin:] in place, and appends the tag and the checksum.
+func (s *Seal) finish(dst []byte, begin int, shard ShardID) []byte {
+	plain := begin + sealedHeaderSize
 	c := bind(dst[begin:], shard)
-	dst = seal.aead.Seal(dst[:plain], c.nonce[:], dst[plain:], c.data[:])
+	dst = s.aead.Seal(dst[:plain], c.nonce[:], dst[plain:], c.data[:])
 	bindings.Put(c)
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[begin:], castagnoli))
 }
@@ -162,6 +170,7 @@ var ErrOtherKey = Errorf(CodeKeyInvalidState, "the records were encrypted with a
 
 // Open decrypts a sealed block of the given shard into newly allocated memory. It returns
 // ErrOtherKey if the key does not match, and an error with CodeCorrupt if the block was modified.
+// A compressed block stays compressed.
 func (k *DataKey) Open(b Block, shard ShardID) (Block, error) {
 	if !b.Sealed() || b.KeyNumber() != k.number {
 		return Block{}, ErrOtherKey
@@ -195,7 +204,11 @@ func (k *DataKey) Open(b Block, shard ShardID) (Block, error) {
 func (b *Block) checkSealed() error {
 	h := &b.header
 	table, rest := uint64(h.Count)*blockEntrySize, uint64(max(len(b.b)-blockSumSize-sealedHeaderSize-tagSize, 0))
-	if h.Count == 0 || table > rest || rest-table != h.Bytes {
+	if b.Compressed() {
+		if err := b.checkCompressed(int(rest)); err != nil {
+			return err
+		}
+	} else if h.Count == 0 || table > rest || rest-table != h.Bytes {
 		return Errorf(CodeCorrupt, "encrypted block of %d bytes does not match its header (%d records, %d bytes)", len(b.b), h.Count, h.Bytes)
 	}
 	if b.key = binary.LittleEndian.Uint32(b.b[32:]); b.key == 0 {

@@ -1,6 +1,10 @@
 package coalesce
 
-import "github.com/runnel-io/runnel/stream"
+import (
+	"github.com/runnel-io/runnel/internal/domain/precompressed"
+	"github.com/runnel-io/runnel/internal/lib/frames"
+	"github.com/runnel-io/runnel/stream"
+)
 
 // Batch is records of one shard that keep their order. The records are read
 // until Append returns, and not after.
@@ -11,6 +15,11 @@ type Batch struct {
 	// Once makes the batch one that is stored once, and whole; see stream.Once. It must
 	// not change afterwards. If it was stored before, the answer is that of then.
 	Once *stream.Once
+
+	// Codec compresses the records' block, if that shrinks it. It must be None before format version 6.
+	Codec frames.Codec
+	// Precompressed may hold all of the records in compressed form.
+	Precompressed *precompressed.Records
 }
 
 // Span is what became of consecutive records of a batch.

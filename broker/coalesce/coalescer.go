@@ -103,6 +103,8 @@ type Coalescer struct {
 	ordering []uint64 // the same
 	unsorted []block  // the same
 
+	compressor compressor // also the proposer's own
+
 	stampMu sync.Mutex
 	stamp   int64 // the latest given
 }
@@ -135,8 +137,9 @@ func New(cfg Config) *Coalescer {
 		ready:  make(chan struct{}),
 		once:   map[onceID]struct{}{},
 
-		takers: takers{},
-		legacy: &legacy{crowds: map[stream.StreamID]crowd{}},
+		takers:     takers{},
+		compressor: compressor{backoff: backoff{}},
+		legacy:     &legacy{crowds: map[stream.StreamID]crowd{}},
 	}
 	c.done.Add(2)
 	go c.run(ctx)

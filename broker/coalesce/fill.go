@@ -4,6 +4,8 @@ import (
 	"iter"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/domain/precompressed"
+	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -16,7 +18,10 @@ type piece struct {
 	next  int32        // place in the flight of the next piece of its block, if that has more
 	once  *stream.Once // nil: it may be stored again
 
-	records []stream.Record // until they are encoded
+	// Until they are encoded.
+	records       []stream.Record
+	bytes         int32                  // of their keys and data
+	precompressed *precompressed.Records // nil unless the piece is a whole batch
 
 	// Once it is placed.
 	block int32
@@ -32,7 +37,12 @@ type block struct {
 	first      stream.Position
 	count      int          // of records
 	size       int          // encoded
-	seal       *stream.Seal // nil: it is stored plain
+	seal       *stream.Seal // nil: it is not encrypted
+	codec      frames.Codec
+
+	// Set if the block is compressed.
+	body        []byte
+	recordBytes int
 }
 
 // flight is an entry from its filling to its answer.
@@ -158,12 +168,14 @@ func (c *Coalescer) takeFrom(k *call) (full bool) {
 		n, size := fl.room(b.Records[k.record:], c.cfg.EntryBytes-overhead)
 		if b.Once != nil {
 			n, size = c.wholly(b, n, size)
+		} else if b.Precompressed != nil && k.record == 0 && n < len(b.Records) && fl.size > 0 {
+			n = 0 // parts of it would have to be compressed again
 		}
 		if n == 0 {
 			return true
 		}
 		if at < 0 {
-			at = fl.newBlock(b.Shard, class)
+			at = fl.newBlock(b, class)
 			fl.size += overhead
 		}
 		fl.take(k, at, n, size)
@@ -216,6 +228,10 @@ func (fl *filler) take(k *call, at, n, size int) {
 		fl.f.once = append(fl.f.once, onceID{k.batches[k.batch].Shard, p.once.Producer})
 	}
 	p.records = k.batches[k.batch].Records[k.record : k.record+n]
+	p.bytes = int32(size - n*stream.BlockRecordOverhead)
+	if n == len(k.batches[k.batch].Records) {
+		p.precompressed = k.batches[k.batch].Precompressed
+	}
 	b, place := &fl.blocks[at], int32(len(fl.f.pieces))
 	fl.f.pieces = append(fl.f.pieces, p)
 	fl.f.pieces[b.tail].next, b.tail = place, place
@@ -226,6 +242,9 @@ func (fl *filler) take(k *call, at, n, size int) {
 		b.seal = seal
 		b.size += stream.SealOverhead
 	}
+	if k.batches[k.batch].Codec != b.codec { // the stream's settings are changing, perhaps to encryption
+		b.codec = frames.None
+	}
 	fl.f.records += n
 	if !k.encoding {
 		k.encoding = true
@@ -233,9 +252,9 @@ func (fl *filler) take(k *call, at, n, size int) {
 	}
 }
 
-func (fl *filler) newBlock(shard stream.ShardID, class uint8) int {
+func (fl *filler) newBlock(b *Batch, class uint8) int {
 	at, head := len(fl.blocks), int32(len(fl.f.pieces))
-	fl.blocks = append(fl.blocks, block{shard: shard, class: class, head: head, tail: head, size: stream.BlockOverhead})
+	fl.blocks = append(fl.blocks, block{shard: b.Shard, class: class, codec: b.Codec, head: head, tail: head, size: stream.BlockOverhead})
 	fl.f.blocks++
 	fl.byShard.addLast(fl.blocks)
 	return at
@@ -258,8 +277,12 @@ func (c *Coalescer) recordsOf(f *flight, b *block) []stream.Record {
 func (c *Coalescer) release(f *flight) {
 	clear(c.scratch)
 	for i := range f.pieces {
-		f.pieces[i].records = nil
+		f.pieces[i].records, f.pieces[i].precompressed = nil, nil
 	}
+	for i := range c.filler.blocks {
+		c.filler.blocks[i].body = nil
+	}
+	c.compressor.release()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, k := range f.calls {

@@ -16,6 +16,7 @@ import (
 // keys then: the stores of all replicas take them faster so.
 func (c *Coalescer) place(f *flight, all []block) {
 	c.sort(all)
+	c.compress(f, all) // segments count the stored size
 	f.stamp = c.nextStamp(c.floor)
 	var rolled uint // a bit for each class: an entry has one segment of each
 	for blocks := range streamsOf(all) {

@@ -85,6 +85,10 @@ func (f *flight) fetch(next []block) {
 
 func (c *Coalescer) appendBlock(dst []byte, f *flight, b *block) []byte {
 	h := stream.BlockHeader{First: b.first, ArrivedMs: f.stamp}
+	if b.body != nil {
+		h.Count, h.Bytes = uint32(b.count), uint64(b.recordBytes)
+		return stream.AppendCompressedBlock(dst, h, b.body, b.shard, b.seal)
+	}
 	if b.seal != nil {
 		return stream.AppendSealedBlock(dst, h, c.recordsOf(f, b), b.shard, b.seal)
 	}

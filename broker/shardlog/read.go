@@ -22,8 +22,8 @@ import (
 // the first may begin before from and the last may run over the bounds, which
 // the caller trims. next is where to go on.
 //
-// The blocks are shared and must not be changed. They may be sealed; a caller who
-// opens one gives it to the tail cache. Errors: CodeNotFound for an
+// The blocks are shared and must not be changed. They may be sealed or compressed; a caller
+// who opens one gives it to the tail cache. Errors: CodeNotFound for an
 // unknown shard, CodeCorrupt for a block that fails its checksum.
 func (m *Machine) Read(id stream.ShardID, from stream.Position, floorMs int64, maxRecords, maxBytes int) (blocks []stream.Block, next stream.Position, err error) {
 	return m.ReadContext(context.Background(), id, from, floorMs, maxRecords, maxBytes)

@@ -32,10 +32,14 @@ func (m *Machine) readIndexed(ctx context.Context, call *replay.Call, id stream.
 	for i < end && !full && err == nil {
 		wanted, had := l.wanted(x.packs, i, end), len(blocks)
 		blocks, err = m.appendBlocks(ctx, r, id, wanted, blocks)
-		for _, b := range blocks[had:] {
-			full = l.full(b)
+		short := len(blocks)-had < len(wanted)
+		for n := had; n < len(blocks); n++ {
+			if full = l.full(blocks[n]); full { // compressed blocks may hold more than was wanted
+				clear(blocks[n+1:])
+				blocks = blocks[:n+1]
+			}
 		}
-		i, full = i+len(wanted), full || len(blocks)-had < len(wanted)
+		i, full = i+len(wanted), full || short
 	}
 	switch err = errors.Join(err, r.Close()); {
 	case errors.Is(err, replay.ErrNoPack):

@@ -10,7 +10,7 @@
 // comes, and leaves the room to the others.
 //
 // It is not a cache of what was read: nothing is put in by reading, but for the
-// opened form of blocks that are sealed. Any goroutine may call any method.
+// opened form of blocks that are sealed or compressed. Any goroutine may call any method.
 package tailcache
 
 import (
@@ -235,8 +235,8 @@ func (c *Cache) shrink() {
 	}
 }
 
-// Opened puts the opened form of a sealed block in its place, so that it is opened
-// once for all readers. It counts beside the sealed one, whose memory goes with its
+// Opened puts the opened form of a sealed or compressed block in its place, so that it is opened
+// once for all readers. It counts beside the stored one, whose memory goes with its
 // entry.
 func (c *Cache) Opened(group uint32, shard stream.ShardID, opened stream.Block) {
 	c.mu.Lock()
@@ -261,7 +261,7 @@ func (p *Pack) keepOpened(shard uint32, opened stream.Block) *held {
 	if _, ok := p.opened[shard]; ok {
 		return nil
 	}
-	if stored, err := p.block(shard); err != nil || stored.Header() != opened.Header() || !stored.Sealed() {
+	if stored, err := p.block(shard); err != nil || stored.Header() != opened.Header() || !stored.Sealed() && !stored.Compressed() {
 		return nil
 	}
 	if p.opened == nil {

@@ -66,9 +66,18 @@ func (c *Builder) Add(b *Block) {
 		row = putUint(putUint(putUint(row, b.Shard.Index-c.shard), b.Bytes<<1|1), b.Count)
 	}
 	if c.version == locatedVersion {
-		row = putUint(row, uint64(b.Size)-b.Bytes)
+		row = putSize(row, b)
 	}
 	c.row, c.shard, c.pack, c.next = row, b.Shard.Index, b.Pack, b.First+stream.Position(b.Count)
+}
+
+// putSize appends what the block's encoding adds to its bytes. If compression has made that zero or
+// less, it appends 0 and the size.
+func putSize(row []byte, b *Block) []byte {
+	if uint64(b.Size) > b.Bytes {
+		return putUint(row, uint64(b.Size)-b.Bytes)
+	}
+	return putUint(append(row, 0), b.Size)
 }
 
 func (c *Builder) putWhole(row []byte, b *Block) []byte {
@@ -151,8 +160,13 @@ func (c *Block) readLocation(r *varint.Reader, follows bool) {
 	if c.Offset += c.Size; !follows {
 		c.Offset = r.Uint32()
 	}
-	c.Size = uint32(c.Bytes) + r.Uint32()
-	r.Require(uint64(c.Size) > c.Bytes)
+	if overhead := r.Uint32(); overhead > 0 {
+		c.Size = uint32(c.Bytes) + overhead
+		r.Require(uint64(c.Size) > c.Bytes)
+		return
+	}
+	c.Size = r.Uint32()
+	r.Require(c.Size > stream.BlockOverhead && uint64(c.Size) <= c.Bytes)
 }
 
 var errMalformed = errors.New("contents row: malformed")

@@ -1,5 +1,5 @@
 // Package encryption finds the data keys with which records are encrypted on the write path, and
-// decrypts blocks on the read path. Package control changes a stream's keys.
+// decrypts and expands blocks on the read path. Package control changes a stream's keys.
 package encryption
 
 import (
@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -49,22 +50,19 @@ func (svc *Service) SealFor(ctx context.Context, s *metadata.Stream) (*stream.Se
 	return key.Seal()
 }
 
-// OpenBlocks decrypts the blocks of one read and returns those before the first failure. It returns an
-// error only if the first block fails.
+// OpenBlocks decrypts and expands the blocks of one read, and returns those before the first failure. It
+// returns an error only if the first block fails.
 func (svc *Service) OpenBlocks(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, blocks []stream.Block) ([]stream.Block, error) {
 	var number uint32
 	var key *stream.DataKey
 	for i, block := range blocks {
-		if block.KeyNumber() == 0 {
-			continue
-		}
 		var err error
-		if number != block.KeyNumber() {
+		if block.KeyNumber() != 0 && number != block.KeyNumber() {
 			number = block.KeyNumber()
 			key, err = svc.dataKey(ctx, r, number)
 		}
 		// Another reader may have decrypted the block already, but its key may have been disabled since.
-		if err == nil && block.Sealed() {
+		if err == nil && (block.Sealed() || block.Compressed()) {
 			blocks[i], err = svc.openBlock(r, g, key, block)
 		}
 		if err != nil && i > 0 {
@@ -78,7 +76,7 @@ func (svc *Service) OpenBlocks(ctx context.Context, r shardgroup.ShardRef, g *sh
 }
 
 func (svc *Service) openBlock(r shardgroup.ShardRef, g *shardgroup.Group, key *stream.DataKey, block stream.Block) (stream.Block, error) {
-	opened, err := key.Open(block, r.Shard.ID)
+	opened, err := decode(key, r.Shard.ID, block)
 	if stream.CodeOf(err) == stream.CodeCorrupt { // despite a valid checksum
 		err = fmt.Errorf("%s of stream %d in group %d: %w", r.Shard.ID.Name(), r.Stream.ID, g.ID, err)
 		svc.log.Error("stored data is corrupt", "error", err)
@@ -90,6 +88,15 @@ func (svc *Service) openBlock(r shardgroup.ShardRef, g *shardgroup.Group, key *s
 	}
 	svc.groups.Cache.Opened(g.ID, r.Shard.ID, opened)
 	return opened, nil
+}
+
+func decode(key *stream.DataKey, shard stream.ShardID, block stream.Block) (_ stream.Block, err error) {
+	if block.Sealed() {
+		if block, err = key.Open(block, shard); err != nil {
+			return stream.Block{}, err
+		}
+	}
+	return block.Expand(frames.Expand)
 }
 
 // dataKey returns a stream's data key by number. A new key may be in use before it reaches this node's

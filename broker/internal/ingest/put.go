@@ -10,7 +10,9 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/precompressed"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
+	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -59,6 +61,7 @@ func (svc *Service) PutInto(ctx context.Context, s *metadata.Stream, once *strea
 	}
 	p := svc.newPut(records)
 	p.seal, p.once = seal, once
+	p.codec, p.precompressed = svc.codecOf(s), precompressed.From(ctx)
 	p.local = local || svc.cluster.Standalone()
 	if local {
 		p.semaphore = svc.forwarded
@@ -146,6 +149,9 @@ type put struct {
 	onceTo    *metadata.Shard // its shard, which may be newer than the call's stream state
 	awaiting  int64           // bytes charged to Service.awaiting
 
+	codec         frames.Codec
+	precompressed []precompressed.Records
+
 	scattered bool // records go to any shard
 	unsealed  bool // records were rejected because the encryption changed
 
@@ -213,6 +219,7 @@ func (svc *Service) newPut(records []stream.PutRecord) *put {
 
 func (svc *Service) releasePut(p *put) {
 	p.records, p.results, p.seal, p.once, p.onceTo = nil, nil, nil, nil, nil
+	p.precompressed = nil
 	clear(p.backing)
 	p.dropBatches()
 	svc.puts.Put(p)
@@ -461,7 +468,7 @@ func (p *put) reseal(ctx context.Context, s *metadata.Stream) (*metadata.Stream,
 	}
 	seal, err := p.svc.keys.SealFor(ctx, now)
 	if err == nil {
-		p.seal = seal
+		p.seal, p.codec = seal, p.svc.codecOf(now)
 	}
 	return now, err
 }

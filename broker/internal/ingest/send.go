@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/precompressed"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
@@ -101,7 +102,10 @@ func (p *put) collect() {
 		for _, r := range batch.which {
 			p.backing = append(p.backing, stream.Record{PartitionKey: p.records[r].PartitionKey, Data: p.records[r].Data})
 		}
-		send.batches = append(send.batches, coalesce.Batch{Shard: batch.id, Records: p.backing[from:len(p.backing):len(p.backing)], Seal: p.seal, Once: p.once})
+		send.batches = append(send.batches, coalesce.Batch{
+			Shard: batch.id, Records: p.backing[from:len(p.backing):len(p.backing)], Seal: p.seal, Once: p.once,
+			Codec: p.codec, Precompressed: precompressed.Find(p.precompressed, int(batch.which[0]), len(batch.which)),
+		})
 		send.from = append(send.from, int32(i))
 	}
 }

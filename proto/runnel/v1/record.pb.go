@@ -85,7 +85,7 @@ func (x From_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use From_Kind.Descriptor instead.
 func (From_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{9, 0}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{10, 0}
 }
 
 // PutEntry is a record to write.
@@ -526,7 +526,13 @@ type PutStreamRequest struct {
 	Once *Once `protobuf:"bytes,5,opt,name=once,proto3" json:"once,omitempty"`
 	// The W3C Trace Context traceparent, if the put is traced. Unary calls send it as metadata
 	// instead.
-	TraceParent   string `protobuf:"bytes,6,opt,name=trace_parent,json=traceParent,proto3" json:"trace_parent,omitempty"`
+	TraceParent string `protobuf:"bytes,6,opt,name=trace_parent,json=traceParent,proto3" json:"trace_parent,omitempty"`
+	// More records, which follow those in records. Send them only after a response on the same
+	// PutStream call has named a codec: a server that does not know this field ignores it. Together
+	// they may expand to 1 MiB.
+	Compressed []*CompressedRecords `protobuf:"bytes,7,rep,name=compressed,proto3" json:"compressed,omitempty"`
+	// Asks for the codec in the response.
+	ReportCodec   bool `protobuf:"varint,8,opt,name=report_codec,json=reportCodec,proto3" json:"report_codec,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -603,6 +609,76 @@ func (x *PutStreamRequest) GetTraceParent() string {
 	return ""
 }
 
+func (x *PutStreamRequest) GetCompressed() []*CompressedRecords {
+	if x != nil {
+		return x.Compressed
+	}
+	return nil
+}
+
+func (x *PutStreamRequest) GetReportCodec() bool {
+	if x != nil {
+		return x.ReportCodec
+	}
+	return false
+}
+
+// CompressedRecords holds records without explicit hash keys. The server expands and validates them.
+// If they are all of the batch's records for one shard, it stores the frames without compressing again.
+type CompressedRecords struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For each record, the sizes in bytes of its partition key and of its data.
+	Sizes []uint32 `protobuf:"varint,1,rep,packed,name=sizes,proto3" json:"sizes,omitempty"`
+	// Each record's key and then its data, in the frames described in docs/format/block.md.
+	Frames        []byte `protobuf:"bytes,2,opt,name=frames,proto3" json:"frames,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CompressedRecords) Reset() {
+	*x = CompressedRecords{}
+	mi := &file_runnel_v1_record_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CompressedRecords) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CompressedRecords) ProtoMessage() {}
+
+func (x *CompressedRecords) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_record_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CompressedRecords.ProtoReflect.Descriptor instead.
+func (*CompressedRecords) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *CompressedRecords) GetSizes() []uint32 {
+	if x != nil {
+		return x.Sizes
+	}
+	return nil
+}
+
+func (x *CompressedRecords) GetFrames() []byte {
+	if x != nil {
+		return x.Frames
+	}
+	return nil
+}
+
 type PutStreamResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -612,14 +688,16 @@ type PutStreamResponse struct {
 	Error *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	// True if records were forwarded to another node. Use ClusterService.GetTopology to find the
 	// leader and avoid the extra hop.
-	Forwarded     bool `protobuf:"varint,4,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
+	Forwarded bool `protobuf:"varint,4,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
+	// With report_codec, the number of the codec that compresses the stream's records; 0 for none.
+	Codec         uint32 `protobuf:"varint,5,opt,name=codec,proto3" json:"codec,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutStreamResponse) Reset() {
 	*x = PutStreamResponse{}
-	mi := &file_runnel_v1_record_proto_msgTypes[8]
+	mi := &file_runnel_v1_record_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -631,7 +709,7 @@ func (x *PutStreamResponse) String() string {
 func (*PutStreamResponse) ProtoMessage() {}
 
 func (x *PutStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[8]
+	mi := &file_runnel_v1_record_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -644,7 +722,7 @@ func (x *PutStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutStreamResponse.ProtoReflect.Descriptor instead.
 func (*PutStreamResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{8}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PutStreamResponse) GetId() uint64 {
@@ -675,6 +753,13 @@ func (x *PutStreamResponse) GetForwarded() bool {
 	return false
 }
 
+func (x *PutStreamResponse) GetCodec() uint32 {
+	if x != nil {
+		return x.Codec
+	}
+	return 0
+}
+
 // From is a starting position in a shard.
 type From struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -690,7 +775,7 @@ type From struct {
 
 func (x *From) Reset() {
 	*x = From{}
-	mi := &file_runnel_v1_record_proto_msgTypes[9]
+	mi := &file_runnel_v1_record_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -702,7 +787,7 @@ func (x *From) String() string {
 func (*From) ProtoMessage() {}
 
 func (x *From) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[9]
+	mi := &file_runnel_v1_record_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -715,7 +800,7 @@ func (x *From) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use From.ProtoReflect.Descriptor instead.
 func (*From) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{9}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *From) GetKind() From_Kind {
@@ -757,7 +842,7 @@ type GetIteratorRequest struct {
 
 func (x *GetIteratorRequest) Reset() {
 	*x = GetIteratorRequest{}
-	mi := &file_runnel_v1_record_proto_msgTypes[10]
+	mi := &file_runnel_v1_record_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -769,7 +854,7 @@ func (x *GetIteratorRequest) String() string {
 func (*GetIteratorRequest) ProtoMessage() {}
 
 func (x *GetIteratorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[10]
+	mi := &file_runnel_v1_record_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -782,7 +867,7 @@ func (x *GetIteratorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetIteratorRequest.ProtoReflect.Descriptor instead.
 func (*GetIteratorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{10}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetIteratorRequest) GetStream() string {
@@ -815,7 +900,7 @@ type GetIteratorResponse struct {
 
 func (x *GetIteratorResponse) Reset() {
 	*x = GetIteratorResponse{}
-	mi := &file_runnel_v1_record_proto_msgTypes[11]
+	mi := &file_runnel_v1_record_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -827,7 +912,7 @@ func (x *GetIteratorResponse) String() string {
 func (*GetIteratorResponse) ProtoMessage() {}
 
 func (x *GetIteratorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[11]
+	mi := &file_runnel_v1_record_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -840,7 +925,7 @@ func (x *GetIteratorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetIteratorResponse.ProtoReflect.Descriptor instead.
 func (*GetIteratorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{11}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetIteratorResponse) GetIterator() string {
@@ -863,7 +948,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_runnel_v1_record_proto_msgTypes[12]
+	mi := &file_runnel_v1_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -875,7 +960,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[12]
+	mi := &file_runnel_v1_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -888,7 +973,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{12}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Block) GetEncoded() []byte {
@@ -916,14 +1001,16 @@ type ReadRecordsRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Iterator string                 `protobuf:"bytes,1,opt,name=iterator,proto3" json:"iterator,omitempty"`
 	// 1 to 10,000 records; 0 means 10,000.
-	Limit         uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Lets the server send blocks compressed, as they are stored. Limits count their expanded size.
+	AcceptCompressed bool `protobuf:"varint,3,opt,name=accept_compressed,json=acceptCompressed,proto3" json:"accept_compressed,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ReadRecordsRequest) Reset() {
 	*x = ReadRecordsRequest{}
-	mi := &file_runnel_v1_record_proto_msgTypes[13]
+	mi := &file_runnel_v1_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -935,7 +1022,7 @@ func (x *ReadRecordsRequest) String() string {
 func (*ReadRecordsRequest) ProtoMessage() {}
 
 func (x *ReadRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[13]
+	mi := &file_runnel_v1_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -948,7 +1035,7 @@ func (x *ReadRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRecordsRequest.ProtoReflect.Descriptor instead.
 func (*ReadRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{13}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReadRecordsRequest) GetIterator() string {
@@ -963,6 +1050,13 @@ func (x *ReadRecordsRequest) GetLimit() uint32 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *ReadRecordsRequest) GetAcceptCompressed() bool {
+	if x != nil {
+		return x.AcceptCompressed
+	}
+	return false
 }
 
 type ReadRecordsResponse struct {
@@ -989,7 +1083,7 @@ type ReadRecordsResponse struct {
 
 func (x *ReadRecordsResponse) Reset() {
 	*x = ReadRecordsResponse{}
-	mi := &file_runnel_v1_record_proto_msgTypes[14]
+	mi := &file_runnel_v1_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1001,7 +1095,7 @@ func (x *ReadRecordsResponse) String() string {
 func (*ReadRecordsResponse) ProtoMessage() {}
 
 func (x *ReadRecordsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[14]
+	mi := &file_runnel_v1_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1014,7 +1108,7 @@ func (x *ReadRecordsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRecordsResponse.ProtoReflect.Descriptor instead.
 func (*ReadRecordsResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{14}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReadRecordsResponse) GetBlocks() []*Block {
@@ -1085,7 +1179,7 @@ type ChildShard struct {
 
 func (x *ChildShard) Reset() {
 	*x = ChildShard{}
-	mi := &file_runnel_v1_record_proto_msgTypes[15]
+	mi := &file_runnel_v1_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1097,7 +1191,7 @@ func (x *ChildShard) String() string {
 func (*ChildShard) ProtoMessage() {}
 
 func (x *ChildShard) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[15]
+	mi := &file_runnel_v1_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1110,7 +1204,7 @@ func (x *ChildShard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildShard.ProtoReflect.Descriptor instead.
 func (*ChildShard) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{15}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ChildShard) GetId() string {
@@ -1154,7 +1248,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_runnel_v1_record_proto_msgTypes[16]
+	mi := &file_runnel_v1_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1166,7 +1260,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[16]
+	mi := &file_runnel_v1_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1179,7 +1273,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{16}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SubscribeRequest) GetRequest() isSubscribeRequest_Request {
@@ -1242,13 +1336,15 @@ type SubscribeStart struct {
 	StreamId uint64 `protobuf:"varint,7,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
 	// Asks for an expired message whenever the subscription skips records that have expired.
 	ReportExpired bool `protobuf:"varint,8,opt,name=report_expired,json=reportExpired,proto3" json:"report_expired,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Lets the server send blocks compressed, as they are stored. Credit counts their expanded size.
+	AcceptCompressed bool `protobuf:"varint,9,opt,name=accept_compressed,json=acceptCompressed,proto3" json:"accept_compressed,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *SubscribeStart) Reset() {
 	*x = SubscribeStart{}
-	mi := &file_runnel_v1_record_proto_msgTypes[17]
+	mi := &file_runnel_v1_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1260,7 +1356,7 @@ func (x *SubscribeStart) String() string {
 func (*SubscribeStart) ProtoMessage() {}
 
 func (x *SubscribeStart) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[17]
+	mi := &file_runnel_v1_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1273,7 +1369,7 @@ func (x *SubscribeStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeStart.ProtoReflect.Descriptor instead.
 func (*SubscribeStart) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{17}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SubscribeStart) GetStream() string {
@@ -1332,6 +1428,13 @@ func (x *SubscribeStart) GetReportExpired() bool {
 	return false
 }
 
+func (x *SubscribeStart) GetAcceptCompressed() bool {
+	if x != nil {
+		return x.AcceptCompressed
+	}
+	return false
+}
+
 // SubscribeConsumer identifies a registered enhanced fan-out consumer, which has one subscription
 // and a dedicated 2 MiB/s per shard. A new subscription replaces one that is more than five seconds
 // old, and is rejected otherwise. The replaced or rejected subscription ends with
@@ -1352,7 +1455,7 @@ type SubscribeConsumer struct {
 
 func (x *SubscribeConsumer) Reset() {
 	*x = SubscribeConsumer{}
-	mi := &file_runnel_v1_record_proto_msgTypes[18]
+	mi := &file_runnel_v1_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1364,7 +1467,7 @@ func (x *SubscribeConsumer) String() string {
 func (*SubscribeConsumer) ProtoMessage() {}
 
 func (x *SubscribeConsumer) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[18]
+	mi := &file_runnel_v1_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1377,7 +1480,7 @@ func (x *SubscribeConsumer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeConsumer.ProtoReflect.Descriptor instead.
 func (*SubscribeConsumer) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{18}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SubscribeConsumer) GetName() string {
@@ -1418,7 +1521,7 @@ type SubscribeGrant struct {
 
 func (x *SubscribeGrant) Reset() {
 	*x = SubscribeGrant{}
-	mi := &file_runnel_v1_record_proto_msgTypes[19]
+	mi := &file_runnel_v1_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1430,7 +1533,7 @@ func (x *SubscribeGrant) String() string {
 func (*SubscribeGrant) ProtoMessage() {}
 
 func (x *SubscribeGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[19]
+	mi := &file_runnel_v1_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1443,7 +1546,7 @@ func (x *SubscribeGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeGrant.ProtoReflect.Descriptor instead.
 func (*SubscribeGrant) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{19}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SubscribeGrant) GetBytes() uint64 {
@@ -1469,7 +1572,7 @@ type SubscribeResponse struct {
 
 func (x *SubscribeResponse) Reset() {
 	*x = SubscribeResponse{}
-	mi := &file_runnel_v1_record_proto_msgTypes[20]
+	mi := &file_runnel_v1_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1481,7 +1584,7 @@ func (x *SubscribeResponse) String() string {
 func (*SubscribeResponse) ProtoMessage() {}
 
 func (x *SubscribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[20]
+	mi := &file_runnel_v1_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1494,7 +1597,7 @@ func (x *SubscribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeResponse.ProtoReflect.Descriptor instead.
 func (*SubscribeResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{20}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SubscribeResponse) GetResponse() isSubscribeResponse_Response {
@@ -1600,7 +1703,7 @@ type SubscribeStarted struct {
 
 func (x *SubscribeStarted) Reset() {
 	*x = SubscribeStarted{}
-	mi := &file_runnel_v1_record_proto_msgTypes[21]
+	mi := &file_runnel_v1_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1612,7 +1715,7 @@ func (x *SubscribeStarted) String() string {
 func (*SubscribeStarted) ProtoMessage() {}
 
 func (x *SubscribeStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[21]
+	mi := &file_runnel_v1_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1625,7 +1728,7 @@ func (x *SubscribeStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeStarted.ProtoReflect.Descriptor instead.
 func (*SubscribeStarted) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{21}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SubscribeStarted) GetCreatedSec() int64 {
@@ -1670,7 +1773,7 @@ type SubscribeExpired struct {
 
 func (x *SubscribeExpired) Reset() {
 	*x = SubscribeExpired{}
-	mi := &file_runnel_v1_record_proto_msgTypes[22]
+	mi := &file_runnel_v1_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1682,7 +1785,7 @@ func (x *SubscribeExpired) String() string {
 func (*SubscribeExpired) ProtoMessage() {}
 
 func (x *SubscribeExpired) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[22]
+	mi := &file_runnel_v1_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1695,7 +1798,7 @@ func (x *SubscribeExpired) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeExpired.ProtoReflect.Descriptor instead.
 func (*SubscribeExpired) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{22}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SubscribeExpired) GetFrom() uint64 {
@@ -1738,7 +1841,7 @@ type SubscribeBlocks struct {
 
 func (x *SubscribeBlocks) Reset() {
 	*x = SubscribeBlocks{}
-	mi := &file_runnel_v1_record_proto_msgTypes[23]
+	mi := &file_runnel_v1_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1750,7 +1853,7 @@ func (x *SubscribeBlocks) String() string {
 func (*SubscribeBlocks) ProtoMessage() {}
 
 func (x *SubscribeBlocks) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[23]
+	mi := &file_runnel_v1_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1763,7 +1866,7 @@ func (x *SubscribeBlocks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeBlocks.ProtoReflect.Descriptor instead.
 func (*SubscribeBlocks) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{23}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SubscribeBlocks) GetBlocks() []*Block {
@@ -1811,7 +1914,7 @@ type SubscribeStarved struct {
 
 func (x *SubscribeStarved) Reset() {
 	*x = SubscribeStarved{}
-	mi := &file_runnel_v1_record_proto_msgTypes[24]
+	mi := &file_runnel_v1_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1823,7 +1926,7 @@ func (x *SubscribeStarved) String() string {
 func (*SubscribeStarved) ProtoMessage() {}
 
 func (x *SubscribeStarved) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[24]
+	mi := &file_runnel_v1_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1836,7 +1939,7 @@ func (x *SubscribeStarved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeStarved.ProtoReflect.Descriptor instead.
 func (*SubscribeStarved) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{24}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SubscribeStarved) GetNeeded() uint64 {
@@ -1855,7 +1958,7 @@ type SubscribeEnd struct {
 
 func (x *SubscribeEnd) Reset() {
 	*x = SubscribeEnd{}
-	mi := &file_runnel_v1_record_proto_msgTypes[25]
+	mi := &file_runnel_v1_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1867,7 +1970,7 @@ func (x *SubscribeEnd) String() string {
 func (*SubscribeEnd) ProtoMessage() {}
 
 func (x *SubscribeEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_record_proto_msgTypes[25]
+	mi := &file_runnel_v1_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1880,7 +1983,7 @@ func (x *SubscribeEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeEnd.ProtoReflect.Descriptor instead.
 func (*SubscribeEnd) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_record_proto_rawDescGZIP(), []int{25}
+	return file_runnel_v1_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SubscribeEnd) GetChildren() []*ChildShard {
@@ -1920,19 +2023,27 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\arecords\x18\x02 \x03(\v2\x13.runnel.v1.PutEntryR\arecords\x12#\n" +
 	"\x04once\x18\x03 \x01(\v2\x0f.runnel.v1.OnceR\x04once\"D\n" +
 	"\x12PutRecordsResponse\x12.\n" +
-	"\aresults\x18\x01 \x03(\v2\x14.runnel.v1.PutResultR\aresults\"\xcf\x01\n" +
+	"\aresults\x18\x01 \x03(\v2\x14.runnel.v1.PutResultR\aresults\"\xb0\x02\n" +
 	"\x10PutStreamRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\tR\x06stream\x12-\n" +
 	"\arecords\x18\x03 \x03(\v2\x13.runnel.v1.PutEntryR\arecords\x12\x1c\n" +
 	"\tannounced\x18\x04 \x01(\rR\tannounced\x12#\n" +
 	"\x04once\x18\x05 \x01(\v2\x0f.runnel.v1.OnceR\x04once\x12!\n" +
-	"\ftrace_parent\x18\x06 \x01(\tR\vtraceParent\"\x99\x01\n" +
+	"\ftrace_parent\x18\x06 \x01(\tR\vtraceParent\x12<\n" +
+	"\n" +
+	"compressed\x18\a \x03(\v2\x1c.runnel.v1.CompressedRecordsR\n" +
+	"compressed\x12!\n" +
+	"\freport_codec\x18\b \x01(\bR\vreportCodec\"A\n" +
+	"\x11CompressedRecords\x12\x14\n" +
+	"\x05sizes\x18\x01 \x03(\rR\x05sizes\x12\x16\n" +
+	"\x06frames\x18\x02 \x01(\fR\x06frames\"\xaf\x01\n" +
 	"\x11PutStreamResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12.\n" +
 	"\aresults\x18\x02 \x03(\v2\x14.runnel.v1.PutResultR\aresults\x12&\n" +
 	"\x05error\x18\x03 \x01(\v2\x10.runnel.v1.ErrorR\x05error\x12\x1c\n" +
-	"\tforwarded\x18\x04 \x01(\bR\tforwarded\"\xae\x02\n" +
+	"\tforwarded\x18\x04 \x01(\bR\tforwarded\x12\x14\n" +
+	"\x05codec\x18\x05 \x01(\rR\x05codec\"\xae\x02\n" +
 	"\x04From\x12(\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x14.runnel.v1.From.KindR\x04kind\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\tR\bsequence\x12!\n" +
@@ -1955,10 +2066,11 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\x05Block\x12\x18\n" +
 	"\aencoded\x18\x01 \x01(\fR\aencoded\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +
-	"\x04last\x18\x03 \x01(\x04R\x04last\"F\n" +
+	"\x04last\x18\x03 \x01(\x04R\x04last\"s\n" +
 	"\x12ReadRecordsRequest\x12\x1a\n" +
 	"\biterator\x18\x01 \x01(\tR\biterator\x12\x14\n" +
-	"\x05limit\x18\x02 \x01(\rR\x05limit\"\xa7\x02\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\x12+\n" +
+	"\x11accept_compressed\x18\x03 \x01(\bR\x10acceptCompressed\"\xa7\x02\n" +
 	"\x13ReadRecordsResponse\x12(\n" +
 	"\x06blocks\x18\x01 \x03(\v2\x10.runnel.v1.BlockR\x06blocks\x12#\n" +
 	"\rnext_iterator\x18\x02 \x01(\tR\fnextIterator\x12#\n" +
@@ -1979,7 +2091,7 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\x10SubscribeRequest\x121\n" +
 	"\x05start\x18\x01 \x01(\v2\x19.runnel.v1.SubscribeStartH\x00R\x05start\x121\n" +
 	"\x05grant\x18\x02 \x01(\v2\x19.runnel.v1.SubscribeGrantH\x00R\x05grantB\t\n" +
-	"\arequest\"\x9b\x02\n" +
+	"\arequest\"\xc8\x02\n" +
 	"\x0eSubscribeStart\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12#\n" +
@@ -1989,7 +2101,8 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\fmax_stale_ms\x18\x06 \x01(\rR\n" +
 	"maxStaleMs\x12\x1b\n" +
 	"\tstream_id\x18\a \x01(\x04R\bstreamId\x12%\n" +
-	"\x0ereport_expired\x18\b \x01(\bR\rreportExpired\"w\n" +
+	"\x0ereport_expired\x18\b \x01(\bR\rreportExpired\x12+\n" +
+	"\x11accept_compressed\x18\t \x01(\bR\x10acceptCompressed\"w\n" +
 	"\x11SubscribeConsumer\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06holder\x18\x02 \x01(\tR\x06holder\x12\x18\n" +
@@ -2049,7 +2162,7 @@ func file_runnel_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_runnel_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_runnel_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_runnel_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_runnel_v1_record_proto_goTypes = []any{
 	(From_Kind)(0),              // 0: runnel.v1.From.Kind
 	(*PutEntry)(nil),            // 1: runnel.v1.PutEntry
@@ -2060,75 +2173,77 @@ var file_runnel_v1_record_proto_goTypes = []any{
 	(*PutRecordsRequest)(nil),   // 6: runnel.v1.PutRecordsRequest
 	(*PutRecordsResponse)(nil),  // 7: runnel.v1.PutRecordsResponse
 	(*PutStreamRequest)(nil),    // 8: runnel.v1.PutStreamRequest
-	(*PutStreamResponse)(nil),   // 9: runnel.v1.PutStreamResponse
-	(*From)(nil),                // 10: runnel.v1.From
-	(*GetIteratorRequest)(nil),  // 11: runnel.v1.GetIteratorRequest
-	(*GetIteratorResponse)(nil), // 12: runnel.v1.GetIteratorResponse
-	(*Block)(nil),               // 13: runnel.v1.Block
-	(*ReadRecordsRequest)(nil),  // 14: runnel.v1.ReadRecordsRequest
-	(*ReadRecordsResponse)(nil), // 15: runnel.v1.ReadRecordsResponse
-	(*ChildShard)(nil),          // 16: runnel.v1.ChildShard
-	(*SubscribeRequest)(nil),    // 17: runnel.v1.SubscribeRequest
-	(*SubscribeStart)(nil),      // 18: runnel.v1.SubscribeStart
-	(*SubscribeConsumer)(nil),   // 19: runnel.v1.SubscribeConsumer
-	(*SubscribeGrant)(nil),      // 20: runnel.v1.SubscribeGrant
-	(*SubscribeResponse)(nil),   // 21: runnel.v1.SubscribeResponse
-	(*SubscribeStarted)(nil),    // 22: runnel.v1.SubscribeStarted
-	(*SubscribeExpired)(nil),    // 23: runnel.v1.SubscribeExpired
-	(*SubscribeBlocks)(nil),     // 24: runnel.v1.SubscribeBlocks
-	(*SubscribeStarved)(nil),    // 25: runnel.v1.SubscribeStarved
-	(*SubscribeEnd)(nil),        // 26: runnel.v1.SubscribeEnd
-	(*HashKey)(nil),             // 27: runnel.v1.HashKey
-	(*Sequence)(nil),            // 28: runnel.v1.Sequence
-	(*Error)(nil),               // 29: runnel.v1.Error
+	(*CompressedRecords)(nil),   // 9: runnel.v1.CompressedRecords
+	(*PutStreamResponse)(nil),   // 10: runnel.v1.PutStreamResponse
+	(*From)(nil),                // 11: runnel.v1.From
+	(*GetIteratorRequest)(nil),  // 12: runnel.v1.GetIteratorRequest
+	(*GetIteratorResponse)(nil), // 13: runnel.v1.GetIteratorResponse
+	(*Block)(nil),               // 14: runnel.v1.Block
+	(*ReadRecordsRequest)(nil),  // 15: runnel.v1.ReadRecordsRequest
+	(*ReadRecordsResponse)(nil), // 16: runnel.v1.ReadRecordsResponse
+	(*ChildShard)(nil),          // 17: runnel.v1.ChildShard
+	(*SubscribeRequest)(nil),    // 18: runnel.v1.SubscribeRequest
+	(*SubscribeStart)(nil),      // 19: runnel.v1.SubscribeStart
+	(*SubscribeConsumer)(nil),   // 20: runnel.v1.SubscribeConsumer
+	(*SubscribeGrant)(nil),      // 21: runnel.v1.SubscribeGrant
+	(*SubscribeResponse)(nil),   // 22: runnel.v1.SubscribeResponse
+	(*SubscribeStarted)(nil),    // 23: runnel.v1.SubscribeStarted
+	(*SubscribeExpired)(nil),    // 24: runnel.v1.SubscribeExpired
+	(*SubscribeBlocks)(nil),     // 25: runnel.v1.SubscribeBlocks
+	(*SubscribeStarved)(nil),    // 26: runnel.v1.SubscribeStarved
+	(*SubscribeEnd)(nil),        // 27: runnel.v1.SubscribeEnd
+	(*HashKey)(nil),             // 28: runnel.v1.HashKey
+	(*Sequence)(nil),            // 29: runnel.v1.Sequence
+	(*Error)(nil),               // 30: runnel.v1.Error
 }
 var file_runnel_v1_record_proto_depIdxs = []int32{
-	27, // 0: runnel.v1.PutEntry.explicit_hash_key:type_name -> runnel.v1.HashKey
-	28, // 1: runnel.v1.PutResult.sequence:type_name -> runnel.v1.Sequence
-	29, // 2: runnel.v1.PutResult.error:type_name -> runnel.v1.Error
+	28, // 0: runnel.v1.PutEntry.explicit_hash_key:type_name -> runnel.v1.HashKey
+	29, // 1: runnel.v1.PutResult.sequence:type_name -> runnel.v1.Sequence
+	30, // 2: runnel.v1.PutResult.error:type_name -> runnel.v1.Error
 	1,  // 3: runnel.v1.PutRecordRequest.record:type_name -> runnel.v1.PutEntry
-	28, // 4: runnel.v1.PutRecordResponse.sequence:type_name -> runnel.v1.Sequence
+	29, // 4: runnel.v1.PutRecordResponse.sequence:type_name -> runnel.v1.Sequence
 	1,  // 5: runnel.v1.PutRecordsRequest.records:type_name -> runnel.v1.PutEntry
 	2,  // 6: runnel.v1.PutRecordsRequest.once:type_name -> runnel.v1.Once
 	3,  // 7: runnel.v1.PutRecordsResponse.results:type_name -> runnel.v1.PutResult
 	1,  // 8: runnel.v1.PutStreamRequest.records:type_name -> runnel.v1.PutEntry
 	2,  // 9: runnel.v1.PutStreamRequest.once:type_name -> runnel.v1.Once
-	3,  // 10: runnel.v1.PutStreamResponse.results:type_name -> runnel.v1.PutResult
-	29, // 11: runnel.v1.PutStreamResponse.error:type_name -> runnel.v1.Error
-	0,  // 12: runnel.v1.From.kind:type_name -> runnel.v1.From.Kind
-	10, // 13: runnel.v1.GetIteratorRequest.from:type_name -> runnel.v1.From
-	13, // 14: runnel.v1.ReadRecordsResponse.blocks:type_name -> runnel.v1.Block
-	16, // 15: runnel.v1.ReadRecordsResponse.children:type_name -> runnel.v1.ChildShard
-	27, // 16: runnel.v1.ChildShard.start_hash:type_name -> runnel.v1.HashKey
-	27, // 17: runnel.v1.ChildShard.end_hash:type_name -> runnel.v1.HashKey
-	18, // 18: runnel.v1.SubscribeRequest.start:type_name -> runnel.v1.SubscribeStart
-	20, // 19: runnel.v1.SubscribeRequest.grant:type_name -> runnel.v1.SubscribeGrant
-	10, // 20: runnel.v1.SubscribeStart.from:type_name -> runnel.v1.From
-	19, // 21: runnel.v1.SubscribeStart.consumer:type_name -> runnel.v1.SubscribeConsumer
-	22, // 22: runnel.v1.SubscribeResponse.started:type_name -> runnel.v1.SubscribeStarted
-	24, // 23: runnel.v1.SubscribeResponse.blocks:type_name -> runnel.v1.SubscribeBlocks
-	25, // 24: runnel.v1.SubscribeResponse.starved:type_name -> runnel.v1.SubscribeStarved
-	26, // 25: runnel.v1.SubscribeResponse.end:type_name -> runnel.v1.SubscribeEnd
-	23, // 26: runnel.v1.SubscribeResponse.expired:type_name -> runnel.v1.SubscribeExpired
-	13, // 27: runnel.v1.SubscribeBlocks.blocks:type_name -> runnel.v1.Block
-	16, // 28: runnel.v1.SubscribeEnd.children:type_name -> runnel.v1.ChildShard
-	4,  // 29: runnel.v1.RecordService.PutRecord:input_type -> runnel.v1.PutRecordRequest
-	6,  // 30: runnel.v1.RecordService.PutRecords:input_type -> runnel.v1.PutRecordsRequest
-	8,  // 31: runnel.v1.RecordService.PutStream:input_type -> runnel.v1.PutStreamRequest
-	11, // 32: runnel.v1.RecordService.GetIterator:input_type -> runnel.v1.GetIteratorRequest
-	14, // 33: runnel.v1.RecordService.ReadRecords:input_type -> runnel.v1.ReadRecordsRequest
-	17, // 34: runnel.v1.RecordService.Subscribe:input_type -> runnel.v1.SubscribeRequest
-	5,  // 35: runnel.v1.RecordService.PutRecord:output_type -> runnel.v1.PutRecordResponse
-	7,  // 36: runnel.v1.RecordService.PutRecords:output_type -> runnel.v1.PutRecordsResponse
-	9,  // 37: runnel.v1.RecordService.PutStream:output_type -> runnel.v1.PutStreamResponse
-	12, // 38: runnel.v1.RecordService.GetIterator:output_type -> runnel.v1.GetIteratorResponse
-	15, // 39: runnel.v1.RecordService.ReadRecords:output_type -> runnel.v1.ReadRecordsResponse
-	21, // 40: runnel.v1.RecordService.Subscribe:output_type -> runnel.v1.SubscribeResponse
-	35, // [35:41] is the sub-list for method output_type
-	29, // [29:35] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	9,  // 10: runnel.v1.PutStreamRequest.compressed:type_name -> runnel.v1.CompressedRecords
+	3,  // 11: runnel.v1.PutStreamResponse.results:type_name -> runnel.v1.PutResult
+	30, // 12: runnel.v1.PutStreamResponse.error:type_name -> runnel.v1.Error
+	0,  // 13: runnel.v1.From.kind:type_name -> runnel.v1.From.Kind
+	11, // 14: runnel.v1.GetIteratorRequest.from:type_name -> runnel.v1.From
+	14, // 15: runnel.v1.ReadRecordsResponse.blocks:type_name -> runnel.v1.Block
+	17, // 16: runnel.v1.ReadRecordsResponse.children:type_name -> runnel.v1.ChildShard
+	28, // 17: runnel.v1.ChildShard.start_hash:type_name -> runnel.v1.HashKey
+	28, // 18: runnel.v1.ChildShard.end_hash:type_name -> runnel.v1.HashKey
+	19, // 19: runnel.v1.SubscribeRequest.start:type_name -> runnel.v1.SubscribeStart
+	21, // 20: runnel.v1.SubscribeRequest.grant:type_name -> runnel.v1.SubscribeGrant
+	11, // 21: runnel.v1.SubscribeStart.from:type_name -> runnel.v1.From
+	20, // 22: runnel.v1.SubscribeStart.consumer:type_name -> runnel.v1.SubscribeConsumer
+	23, // 23: runnel.v1.SubscribeResponse.started:type_name -> runnel.v1.SubscribeStarted
+	25, // 24: runnel.v1.SubscribeResponse.blocks:type_name -> runnel.v1.SubscribeBlocks
+	26, // 25: runnel.v1.SubscribeResponse.starved:type_name -> runnel.v1.SubscribeStarved
+	27, // 26: runnel.v1.SubscribeResponse.end:type_name -> runnel.v1.SubscribeEnd
+	24, // 27: runnel.v1.SubscribeResponse.expired:type_name -> runnel.v1.SubscribeExpired
+	14, // 28: runnel.v1.SubscribeBlocks.blocks:type_name -> runnel.v1.Block
+	17, // 29: runnel.v1.SubscribeEnd.children:type_name -> runnel.v1.ChildShard
+	4,  // 30: runnel.v1.RecordService.PutRecord:input_type -> runnel.v1.PutRecordRequest
+	6,  // 31: runnel.v1.RecordService.PutRecords:input_type -> runnel.v1.PutRecordsRequest
+	8,  // 32: runnel.v1.RecordService.PutStream:input_type -> runnel.v1.PutStreamRequest
+	12, // 33: runnel.v1.RecordService.GetIterator:input_type -> runnel.v1.GetIteratorRequest
+	15, // 34: runnel.v1.RecordService.ReadRecords:input_type -> runnel.v1.ReadRecordsRequest
+	18, // 35: runnel.v1.RecordService.Subscribe:input_type -> runnel.v1.SubscribeRequest
+	5,  // 36: runnel.v1.RecordService.PutRecord:output_type -> runnel.v1.PutRecordResponse
+	7,  // 37: runnel.v1.RecordService.PutRecords:output_type -> runnel.v1.PutRecordsResponse
+	10, // 38: runnel.v1.RecordService.PutStream:output_type -> runnel.v1.PutStreamResponse
+	13, // 39: runnel.v1.RecordService.GetIterator:output_type -> runnel.v1.GetIteratorResponse
+	16, // 40: runnel.v1.RecordService.ReadRecords:output_type -> runnel.v1.ReadRecordsResponse
+	22, // 41: runnel.v1.RecordService.Subscribe:output_type -> runnel.v1.SubscribeResponse
+	36, // [36:42] is the sub-list for method output_type
+	30, // [30:36] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_runnel_v1_record_proto_init() }
@@ -2138,11 +2253,11 @@ func file_runnel_v1_record_proto_init() {
 	}
 	file_runnel_v1_error_proto_init()
 	file_runnel_v1_stream_proto_init()
-	file_runnel_v1_record_proto_msgTypes[16].OneofWrappers = []any{
+	file_runnel_v1_record_proto_msgTypes[17].OneofWrappers = []any{
 		(*SubscribeRequest_Start)(nil),
 		(*SubscribeRequest_Grant)(nil),
 	}
-	file_runnel_v1_record_proto_msgTypes[20].OneofWrappers = []any{
+	file_runnel_v1_record_proto_msgTypes[21].OneofWrappers = []any{
 		(*SubscribeResponse_Started)(nil),
 		(*SubscribeResponse_Blocks)(nil),
 		(*SubscribeResponse_Starved)(nil),
@@ -2155,7 +2270,7 @@ func file_runnel_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_record_proto_rawDesc), len(file_runnel_v1_record_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

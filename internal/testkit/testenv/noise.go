@@ -1,0 +1,14 @@
+package testenv
+
+import (
+	"crypto/sha256"
+	"math/rand/v2"
+)
+
+// Noise returns n bytes that no codec can shrink, for tests that depend on stored sizes. The same seed
+// gives the same bytes, so records that share a block need different seeds.
+func Noise(seed string, n int) []byte {
+	b := make([]byte, n)
+	_, _ = rand.NewChaCha8(sha256.Sum256([]byte(seed))).Read(b) // It never fails.
+	return b
+}
