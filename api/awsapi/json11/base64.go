@@ -1,10 +1,12 @@
 package json11
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sync"
 	"unicode/utf8"
 
 	vector "github.com/segmentio/asm/base64"
@@ -42,50 +44,89 @@ func appendBase64(dst, b []byte) []byte {
 	return dst
 }
 
-// blob reads a string that is sound base64 without looking for its end first: most of a busy
-// server's input is gone through once. Any other string is left as it was, for text.
+// blob reads a string that is valid base64 as it stands. Such strings are most of a busy server's
+// input, and need no scan for escapes and control characters. Any other string is left unchanged.
 func (p *parser) blob() (blob []byte, ok bool) {
 	text := p.b[p.i+1:]
-	n, i := decodeBlocks(text)
-	blocks := n
-	if i+4 < len(text) && text[i+4] == '"' {
-		if tail := decodeLast(text[n:], text[i:i+4]); tail > 0 {
-			n, i = n+tail, i+4
-		}
-	}
-	if i == len(text) || text[i] != '"' {
-		copy(text, base64.StdEncoding.AppendEncode(nil, text[:blocks]))
+	end := bytes.IndexByte(text, '"')
+	if end < 0 {
 		return nil, false
 	}
-	p.i += i + 2
-	return text[:n:n], true
+	if blob, ok = decodeInPlace(text[:end]); ok {
+		p.i += end + 2
+	}
+	return blob, ok
 }
 
 // decodeBase64 decodes text in its place. On failure it returns the service's
 // message about it.
 func decodeBase64(text []byte) (blob []byte, mismatch string) {
+	if blob, ok := decodeInPlace(text); ok {
+		return blob, ""
+	}
 	if len(text)%4 != 0 {
 		return nil, blobMismatch(text, fmt.Sprintf("Base64 encoded length is expected a multiple of 4 bytes but found: %d", len(text)))
 	}
-	n, i := decodeBlocks(text)
+	return nil, blobMismatch(text, base64Fault(text))
+}
+
+// decodeInPlace decodes text, or leaves it unchanged if it is not canonical base64 with padding.
+func decodeInPlace(text []byte) (blob []byte, ok bool) {
+	if len(text)%4 != 0 {
+		return nil, false
+	}
+	n, i := decodeChunks(text)
+	n, i = decodeBlocks(text, n, i)
 	if i == len(text) {
-		return text[:n:n], ""
+		return text[:n:n], true
 	}
 	if i+4 == len(text) {
 		if tail := decodeLast(text[n:], text[i:]); tail > 0 {
 			n += tail
-			return text[:n:n], ""
+			return text[:n:n], true
 		}
 	}
-	// The blocks before i were good, so encoding them again gives back the text.
-	original := base64.StdEncoding.AppendEncode(nil, text[:n])
-	original = append(original, text[i:]...)
-	return nil, blobMismatch(original, base64Fault(original))
+	// The blocks before i were valid, so encoding them again restores the text.
+	copy(text, base64.StdEncoding.AppendEncode(nil, text[:n]))
+	return nil, false
 }
 
-// decodeBlocks decodes blocks from the start until one does not have four good
-// characters. It returns how many bytes it wrote and how many it read.
-func decodeBlocks(text []byte) (n, i int) {
+const (
+	// minChunk is the length below which the vector routine is no faster than decodeBlocks.
+	minChunk = 128
+	// maxChunk keeps a chunk and its output in the processor's first cache.
+	maxChunk = 4 << 10
+)
+
+// chunkBuffers hold the output of one chunk, and room for the vector routine's last store.
+var chunkBuffers = sync.Pool{New: func() any { return new([maxChunk]byte) }}
+
+// decodeChunks decodes a prefix of text, whose length is a multiple of four, with vector
+// instructions where the processor has them. It returns how many bytes it wrote and read. It stops
+// before the last block, which may have padding, and before a chunk with any other character than
+// those of the alphabet. The output passes through a buffer, so that such a chunk stays intact.
+func decodeChunks(text []byte) (n, i int) {
+	if len(text) < minChunk {
+		return 0, 0
+	}
+	out := chunkBuffers.Get().(*[maxChunk]byte)
+	for len(text)-i >= minChunk {
+		chunk := text[i:min(i+maxChunk, len(text)-4)]
+		// The library accepts line breaks and padding. Both make its output shorter.
+		got, err := vector.StdEncoding.Decode(out[:], chunk)
+		if err != nil || got != len(chunk)/4*3 {
+			break
+		}
+		n += copy(text[n:], out[:got])
+		i += len(chunk)
+	}
+	chunkBuffers.Put(out)
+	return n, i
+}
+
+// decodeBlocks decodes the blocks from text[i] on into text[n:], until one does not have four
+// characters of the alphabet. It returns the new n and i.
+func decodeBlocks(text []byte, n, i int) (int, int) {
 	t := &base64Tables
 	for ; len(text)-i >= 8; i, n = i+8, n+6 {
 		b := text[i : i+8 : i+8]
