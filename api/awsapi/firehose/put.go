@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/awsapi/internal/seqtext"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
@@ -106,10 +107,11 @@ func answerBatch(o shape.Out, results []broker.PutResult, encrypted bool) {
 	o.Int("FailedPutCount", int64(failed))
 	o.Bool("Encrypted", encrypted)
 	o.List("RequestResponses", func(o shape.Out) {
+		var text seqtext.Writer
 		for i := range results {
 			o.Item(func(o shape.Out) {
 				if results[i].Err == nil {
-					o.Text("RecordId", results[i].Sequence.String())
+					text.Sequence(o, "RecordId", results[i].Sequence)
 					return
 				}
 				code, message := entryError(results[i].Err)

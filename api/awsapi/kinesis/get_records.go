@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/awsapi/internal/seqtext"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
@@ -119,9 +120,10 @@ func childShards(o shape.Out, children []broker.ChildShard) {
 
 func recordList(o shape.Out, records iter.Seq2[broker.Stamp, stream.Record]) {
 	o.List("Records", func(o shape.Out) {
+		var text seqtext.Writer
 		for stamp, rec := range records {
 			o.BeginStructure()
-			o.Text("SequenceNumber", stamp.Sequence.String())
+			text.Sequence(o, "SequenceNumber", stamp.Sequence)
 			o.Time("ApproximateArrivalTimestamp", stamp.ArrivedMs)
 			o.Blob("Data", rec.Data)
 			shapes.WriteText(o, "PartitionKey", rec.PartitionKey)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/awsapi/internal/seqtext"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
@@ -123,6 +124,7 @@ func putResults(o shape.Out, results []broker.PutResult) {
 	}
 	o.Int("FailedRecordCount", int64(failed))
 	o.List("Records", func(o shape.Out) {
+		var text seqtext.Writer
 		for i := range results {
 			o.BeginStructure()
 			if err := results[i].Err; err != nil {
@@ -130,8 +132,8 @@ func putResults(o shape.Out, results []broker.PutResult) {
 				o.Text("ErrorCode", code)
 				o.Text("ErrorMessage", message)
 			} else {
-				o.Text("SequenceNumber", results[i].Sequence.String())
-				o.Text("ShardId", stream.ShardName(results[i].Shard))
+				text.Sequence(o, "SequenceNumber", results[i].Sequence)
+				text.Shard(o, "ShardId", results[i].Shard)
 			}
 			o.EndStructure()
 		}

@@ -2,7 +2,7 @@ package shape
 
 // Encoder writes one value in some encoding. Begin and End come in pairs;
 // inside a structure each value follows its Member. Errors of the sink are the
-// encoder's to keep.
+// encoder's to keep. An encoder must not keep a text or blob after the call.
 type Encoder interface {
 	BeginStructure()
 	EndStructure()
