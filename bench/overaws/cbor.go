@@ -109,7 +109,7 @@ func (r *cborReader) items(item func()) { r.list(cborArray, item) }
 func (r *cborReader) each(member func(name string)) {
 	r.list(cborMap, func() {
 		const null = 0xf6
-		if name := r.text(); len(r.b) > 0 && r.b[0] == null {
+		if name := r.view(); len(r.b) > 0 && r.b[0] == null {
 			r.b = r.b[1:]
 		} else {
 			member(name)
@@ -118,6 +118,7 @@ func (r *cborReader) each(member func(name string)) {
 }
 
 func (r *cborReader) text() string { return string(r.string(cborText)) }
+func (r *cborReader) view() string { return viewOf(r.string(cborText)) }
 func (r *cborReader) blob() []byte { return r.string(cborBytes) }
 
 func (r *cborReader) string(want byte) []byte {

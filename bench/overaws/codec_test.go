@@ -2,6 +2,7 @@ package overaws
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"testing"
 
@@ -150,5 +151,46 @@ func TestBlobsOfAnyLength(t *testing.T) {
 			t.Fatalf("%d bytes became %x: %v", n, got, r.fault())
 		}
 		data = append(data, byte(n*151))
+	}
+}
+
+func TestJSONTextIsEscapedWhereNeeded(t *testing.T) {
+	for _, want := range []string{"", "key-1", "<a&b>", `"`, `a\b`, "a\nb", "\x7f", "é"} {
+		w, got := newJSONWriter(nil), ""
+		w.text(want)
+		if err := json.Unmarshal(w.bytes(), &got); err != nil || got != want {
+			t.Errorf("%q is written as %s: %v", want, w.bytes(), err)
+		}
+	}
+}
+
+// BenchmarkPutRecords measures the client's work for a batch, without the hash and the network.
+func BenchmarkPutRecords(b *testing.B) {
+	records := make([]client.Record, stream.MaxPutRecords)
+	for i := range records {
+		records[i] = client.Record{PartitionKey: fmt.Sprint("key-", i), Data: make([]byte, 1<<10)}
+	}
+	for name, c := range codecs {
+		response := answers(c, func(w writer) {
+			w.name("Records")
+			w.beginList()
+			for range records {
+				w.begin()
+				field(w, "SequenceNumber", number.String())
+				field(w, "ShardId", "shardId-000000000003")
+				w.end()
+			}
+			w.endList()
+		})
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			var body []byte
+			for b.Loop() {
+				_, body = c.putBody(body, "orders", records, len(records)<<10)
+				if _, err := c.putResults(response, len(records)); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/segmentio/asm/base64"
 )
@@ -44,8 +45,22 @@ func (w *jsonWriter) name(s string) {
 
 func (w *jsonWriter) text(s string) {
 	w.value()
+	if !needsEscapes(s) {
+		w.b = append(append(append(w.b, '"'), s...), '"')
+		return
+	}
 	quoted, _ := json.Marshal(s) // of a text it never fails
 	w.b = append(w.b, quoted...)
+}
+
+// needsEscapes reports whether s has anything but printable ASCII without quotes and backslashes.
+func needsEscapes(s string) bool {
+	for i := range len(s) {
+		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
+			return true
+		}
+	}
+	return false
 }
 
 func (w *jsonWriter) blob(b []byte) {
@@ -118,7 +133,7 @@ func (r *jsonReader) items(item func()) { r.list('[', ']', item) }
 
 func (r *jsonReader) each(member func(name string)) {
 	r.list('{', '}', func() {
-		name := r.text()
+		name := r.view()
 		if !r.take(':') {
 			r.fail()
 			return
@@ -156,13 +171,15 @@ func (r *jsonReader) quoted() (text []byte, escaped bool) {
 	}
 }
 
-func (r *jsonReader) text() string {
+func (r *jsonReader) text() string { return strings.Clone(r.view()) }
+
+func (r *jsonReader) view() string {
 	text, escaped := r.quoted()
 	if r.err != nil {
 		return ""
 	}
 	if !escaped {
-		return string(text[1 : len(text)-1])
+		return viewOf(text[1 : len(text)-1])
 	}
 	var s string
 	if err := json.Unmarshal(text, &s); err != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"unsafe"
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/stream"
@@ -31,12 +32,17 @@ type reader interface {
 	// items calls item for each element of a list.
 	items(item func())
 	text() string
+	// view is text without a copy. Like the name of a member, it is valid until the body is reused.
+	view() string
 	// blob lies in the body, or in memory of its own.
 	blob() []byte
 	number() float64
 	skip()
 	fault() error
 }
+
+// viewOf returns b as a string. Readers overwrite only the blobs of a body.
+func viewOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // only reads an object: it calls read for the value of one member, and skips the others.
 func only(r reader, member string, read func()) {
@@ -101,16 +107,11 @@ func (c codec) putBody(room []byte, streamName string, records []client.Record, 
 func (c codec) putResults(body []byte, records int) ([]client.PutResult, error) {
 	results := make([]client.PutResult, 0, records)
 	r := c.reader(body)
+	next := putResultReader(r)
 	if records == 1 {
-		results = append(results, putResult(r))
+		results = append(results, next())
 	} else {
-		r.each(func(name string) {
-			if name != "Records" {
-				r.skip()
-				return
-			}
-			r.items(func() { results = append(results, putResult(r)) })
-		})
+		only(r, "Records", func() { r.items(func() { results = append(results, next()) }) })
 	}
 	if err := r.fault(); err != nil {
 		return nil, stream.Wrap(stream.CodeUnknownOutcome, err, "cannot decode the put response")
@@ -121,12 +122,14 @@ func (c codec) putResults(body []byte, records int) ([]client.PutResult, error) 
 	return results, nil
 }
 
-func putResult(r reader) (res client.PutResult) {
-	sequence, code, message := "", "", ""
-	r.each(func(name string) {
+// putResultReader returns a function that reads the next result from r. The results share one
+// callback, which would otherwise be allocated for each of them, with its variables.
+func putResultReader(r reader) func() client.PutResult {
+	var sequence, code, message string
+	member := func(name string) {
 		switch name {
 		case "SequenceNumber":
-			sequence = r.text()
+			sequence = r.view()
 		case "ErrorCode":
 			code = r.text()
 		case "ErrorMessage":
@@ -134,13 +137,16 @@ func putResult(r reader) (res client.PutResult) {
 		default:
 			r.skip()
 		}
-	})
-	if code != "" {
-		res.Err = errorOf(code, message)
+	}
+	return func() (res client.PutResult) {
+		sequence, code, message = "", "", ""
+		if r.each(member); code != "" {
+			res.Err = errorOf(code, message)
+			return res
+		}
+		res.Sequence, res.Err = stream.ParseSequence(sequence)
 		return res
 	}
-	res.Sequence, res.Err = stream.ParseSequence(sequence)
-	return res
 }
 
 // page is an answer to GetRecords, or an event of SubscribeToShard.
@@ -182,7 +188,7 @@ func storedRecord(r reader) (rec client.StoredRecord) {
 	r.each(func(name string) {
 		switch name {
 		case "SequenceNumber":
-			rec.Sequence, _ = stream.ParseSequence(r.text()) // one that is no number of ours is 0
+			rec.Sequence, _ = stream.ParseSequence(r.view()) // one that is no number of ours is 0
 		case "PartitionKey":
 			rec.PartitionKey = r.text()
 		case "Data":
