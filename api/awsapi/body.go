@@ -24,10 +24,10 @@ const (
 	// come back.
 	budgetPatience = time.Second
 
-	// A body of more than largeBody bytes needs a turn. There are few: many large ones would
-	// each hold a part of the memory and wait for the rest. One that is announced waits for
-	// its turn once earnest bytes have come: then those that wait hold little, and who sends
-	// nothing takes nobody's turn.
+	// A body of more than largeBody bytes needs a turn. Otherwise many large ones would each
+	// hold a part of the memory and wait for the rest. A body of known length waits for its
+	// turn once earnest bytes have arrived. So waiting bodies hold little, and a client that
+	// sends nothing gets no turn.
 	largeBody = 1 << 20
 	earnest   = 256 << 10
 
@@ -66,7 +66,7 @@ type bodies struct {
 func newBodies(budget *memory.Share) *bodies {
 	return &bodies{
 		budget: budget, total: budget.Max(),
-		turns: newTurns(func() int { return max(1, int(budget.Capacity()*3/4/MaxBody)) }),
+		turns: newTurns(func() int64 { return budget.Capacity() * 3 / 4 }),
 		pool:  sync.Pool{New: func() any { return new(body) }},
 	}
 }
@@ -99,6 +99,9 @@ func (bs *bodies) read(control *http.ResponseController, r *http.Request) (*body
 	}
 	b.whole = true
 	b.turn.arrived()
+	if !compressed(r) {
+		b.turn.shrink(b.charged)
+	}
 	// The connection is watched while the operation runs; that may take its time.
 	_ = control.SetReadDeadline(time.Time{})
 	return b, nil
@@ -196,7 +199,11 @@ func (bs *bodies) takeTurn(ctx context.Context, r *http.Request, b *body) bool {
 	_ = b.control.SetReadDeadline(time.Time{}) // the time that the sender has stands still meanwhile
 	ctx, cancel := context.WithTimeout(ctx, turnPatience)
 	defer cancel()
-	b.turn = bs.turns.take(ctx, sourceOf(r), b.control)
+	bytes := r.ContentLength
+	if bytes < 0 || compressed(r) {
+		bytes = MaxBody // until its size is known
+	}
+	b.turn = bs.turns.take(ctx, sourceOf(r), bytes, b.control)
 	b.upload.Resume()
 	if b.whole { // it grows as it is unpacked
 		b.turn.arrived()

@@ -18,10 +18,11 @@ const (
 	turnLook = time.Second
 )
 
-// turns are for large bodies. Nobody knows yet who sends them: so one source never has all
-// turns, and who is slow loses his to those who wait.
+// turns admit large bodies. A turn covers all the memory that its body can need, so the bodies
+// that have one never wait for each other. The sender of an incomplete body is not authenticated.
+// So one source never gets all the memory, and a slow body loses its turn if others wait.
 type turns struct {
-	most func() int // follows the memory that is available
+	limit func() int64 // bytes of all turns together; follows the memory that is available
 
 	mu      sync.Mutex
 	taken   []*turn // the oldest first
@@ -32,14 +33,15 @@ type turns struct {
 type turn struct {
 	of      *turns
 	source  netip.Prefix
+	bytes   int64
 	control *http.ResponseController
 	since   time.Time
 	begun   chan struct{} // closed when it begins
-	there   bool          // the body is: nobody waits for its sender
+	there   bool          // the whole body has arrived
 	lost    bool
 }
 
-func newTurns(most func() int) *turns { return &turns{most: most} }
+func newTurns(limit func() int64) *turns { return &turns{limit: limit} }
 
 // sourceOf is the network that a request comes from, as small as one customer has it.
 func sourceOf(r *http.Request) netip.Prefix {
@@ -55,9 +57,9 @@ func sourceOf(r *http.Request) netip.Prefix {
 	return p
 }
 
-// take waits for a turn, at most until ctx ends. It returns nil if there was none.
-func (ts *turns) take(ctx context.Context, source netip.Prefix, control *http.ResponseController) *turn {
-	t := &turn{of: ts, source: source, control: control, begun: make(chan struct{})}
+// take waits for a turn of so many bytes, at most until ctx ends. It returns nil if there was none.
+func (ts *turns) take(ctx context.Context, source netip.Prefix, bytes int64, control *http.ResponseController) *turn {
+	t := &turn{of: ts, source: source, bytes: bytes, control: control, begun: make(chan struct{})}
 	ts.mu.Lock()
 	ts.waiting = append(ts.waiting, t)
 	ts.next()
@@ -69,12 +71,13 @@ func (ts *turns) take(ctx context.Context, source netip.Prefix, control *http.Re
 		case <-t.begun:
 			return t
 		case <-look.C:
-			ts.hurry()
+			ts.hurry(t)
 		case <-ctx.Done():
 			ts.mu.Lock()
 			defer ts.mu.Unlock()
 			if i := slices.Index(ts.waiting, t); i >= 0 {
 				ts.waiting = slices.Delete(ts.waiting, i, i+1)
+				ts.next() // smaller bodies may have waited behind it
 				return nil
 			}
 			return t // it has begun just now
@@ -82,16 +85,22 @@ func (ts *turns) take(ctx context.Context, source netip.Prefix, control *http.Re
 	}
 }
 
-// next begins the turns that can begin, first those of sources that have the fewest.
+// next begins the turns that fit. Sources that hold the fewest bytes come first, and the bodies of
+// one source keep their order. Nothing overtakes a body that waits only for room, or small bodies
+// could starve it.
 func (ts *turns) next() {
-	for most := ts.most(); len(ts.taken) < most; {
-		best, fewest := -1, max(1, most-1)
+	for len(ts.waiting) > 0 {
+		limit := ts.limit()
+		held, total := ts.held()
+		best := -1
+		seen := map[netip.Prefix]bool{}
 		for i, t := range ts.waiting {
-			if n := ts.has(t.source); n < fewest {
-				best, fewest = i, n
+			if !seen[t.source] && sourceAdmits(limit, held[t.source], t.bytes) && (best < 0 || held[t.source] < held[ts.waiting[best].source]) {
+				best = i
 			}
+			seen[t.source] = true
 		}
-		if best < 0 {
+		if best < 0 || total > 0 && total+ts.waiting[best].bytes > limit {
 			return
 		}
 		t := ts.waiting[best]
@@ -102,24 +111,38 @@ func (ts *turns) next() {
 	}
 }
 
-func (ts *turns) has(source netip.Prefix) (n int) {
-	for _, t := range ts.taken {
-		if t.source == source {
-			n++
-		}
-	}
-	return n
+// sourceAdmits reports whether a source that holds some bytes may have more. It must leave room for
+// another source's largest body, or half of the limit if that is less.
+func sourceAdmits(limit, held, more int64) bool {
+	return held == 0 || held+more <= limit-min(MaxBody, limit/2)
 }
 
-// hurry ends the oldest turn whose body has not come in time.
-func (ts *turns) hurry() {
+// held returns the bytes of the turns that have begun.
+func (ts *turns) held() (bySource map[netip.Prefix]int64, total int64) {
+	bySource = map[netip.Prefix]int64{}
+	for _, t := range ts.taken {
+		bySource[t.source] += t.bytes
+		total += t.bytes
+	}
+	return bySource, total
+}
+
+// hurry ends the oldest turns whose bodies have not arrived in time, until they cover the bytes of
+// waiter. If the limit of its own source is what holds waiter up, other sources keep their turns.
+func (ts *turns) hurry(waiter *turn) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
+	if ts.next(); !waiter.since.IsZero() { // the limit has grown
+		return
+	}
+	held, _ := ts.held()
+	anySource := sourceAdmits(ts.limit(), held[waiter.source], waiter.bytes)
+	missing := waiter.bytes
 	for _, t := range ts.taken {
-		if !t.there && !t.lost && time.Since(t.since) >= turnTime {
+		if missing > 0 && !t.there && !t.lost && time.Since(t.since) >= turnTime && (anySource || t.source == waiter.source) {
 			t.lost = true
-			_ = t.control.SetReadDeadline(time.Now()) // who reads gives the turn back
-			return
+			missing -= t.bytes
+			_ = t.control.SetReadDeadline(time.Now()) // the reader gives the turn back
 		}
 	}
 }
@@ -143,6 +166,16 @@ func (t *turn) arrived() {
 		t.of.mu.Lock()
 		defer t.of.mu.Unlock()
 		t.there = true
+	}
+}
+
+// shrink gives back what the turn covers beyond bytes, once its body cannot grow any more.
+func (t *turn) shrink(bytes int64) {
+	if t != nil {
+		t.of.mu.Lock()
+		defer t.of.mu.Unlock()
+		t.bytes = min(t.bytes, bytes)
+		t.of.next()
 	}
 }
 

@@ -15,11 +15,21 @@ import (
 // unpackStep is how much memory is charged first for what comes out.
 const unpackStep = 256 << 10
 
+func encodingOf(r *http.Request) string {
+	return strings.ToLower(strings.TrimSpace(r.Header.Get("Content-Encoding")))
+}
+
+// compressed reports whether unpack would expand the body of r.
+func compressed(r *http.Request) bool {
+	encoding := encodingOf(r)
+	return encoding == "gzip" || encoding == "deflate"
+}
+
 // unpack decompresses a body that was sent compressed. What comes out is bounded like any
 // body, and charged as it grows: a little that becomes much gets no more memory than its
 // sender could have had without.
 func (bs *bodies) unpack(r *http.Request, b *body) *Error {
-	encoding := strings.ToLower(strings.TrimSpace(r.Header.Get("Content-Encoding")))
+	encoding := encodingOf(r)
 	if encoding == "" || encoding == "identity" {
 		return nil
 	}
@@ -45,6 +55,7 @@ func (bs *bodies) unpack(r *http.Request, b *body) *Error {
 		case errors.Is(err, io.EOF):
 			b.buf = out
 			bs.settle(b)
+			b.turn.shrink(b.charged)
 			return nil
 		case err != nil:
 			return &Error{Code: CodeSerialization}
