@@ -55,6 +55,12 @@ func (b *Broker) IteratorStream(ctx context.Context, token string) (name string,
 	return b.fetch.IteratorStream(ctx, token)
 }
 
+// ReadCompressed is ReadUpTo for a caller that accepts compressed blocks. They yield no records until
+// they are expanded, and the limits count their uncompressed size.
+func (b *Broker) ReadCompressed(ctx context.Context, token string, limit, maxBytes int) (ReadResult, error) {
+	return b.fetch.ReadCompressed(ctx, token, limit, maxBytes)
+}
+
 // LeastRead returns how much memory a caller of ReadUpTo must reserve: the stream's maximum record
 // size, because one record is always returned.
 func (b *Broker) LeastRead(token string) int {

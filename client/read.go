@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 
+	"github.com/runnel-io/runnel/internal/lib/frames"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -77,14 +78,17 @@ func (b *Batch) Len() int {
 	return n
 }
 
-// parseBlocks checks every block's checksum: what the server stored is what the
-// reader gets.
-func parseBlocks(ms []*runnelv1.Block) ([]block, error) {
-	blocks := make([]block, 0, len(ms))
+// parseBlocks verifies and expands the blocks of one message, and returns their expanded size, which
+// is what credit counts. It expands nothing before it has checked the size that all of them claim.
+func parseBlocks(ms []*runnelv1.Block) (blocks []block, bytes int, err error) {
+	blocks = make([]block, 0, len(ms))
 	for _, m := range ms {
-		parsed, err := stream.ParseBlock(m.GetEncoded())
+		parsed, err := stream.ParseCompressedBlock(m.GetEncoded())
 		if err != nil {
-			return nil, stream.Wrap(stream.CodeCorrupt, err, "received a corrupt block")
+			return nil, 0, stream.Wrap(stream.CodeCorrupt, err, "received a corrupt block")
+		}
+		if bytes += parsed.ExpandedSize(); bytes > maxReceive {
+			return nil, 0, stream.Errorf(stream.CodeCorrupt, "received blocks that expand to more than the limit of %d bytes", maxReceive)
 		}
 		b := block{
 			Block: parsed,
@@ -95,7 +99,12 @@ func parseBlocks(ms []*runnelv1.Block) ([]block, error) {
 			blocks = append(blocks, b)
 		}
 	}
-	return blocks, nil
+	for i := range blocks {
+		if blocks[i].Block, err = blocks[i].Expand(frames.Expand); err != nil {
+			return nil, 0, stream.Wrap(stream.CodeCorrupt, err, "received a corrupt block")
+		}
+	}
+	return blocks, bytes, nil
 }
 
 // Iterator returns a shard iterator for use with Read. It expires after five minutes.
@@ -121,7 +130,7 @@ func (c *Client) Read(ctx context.Context, iterator string, limit int) (batch *B
 	var resp *runnelv1.ReadRecordsResponse
 	at := c.places.of(iterator)
 	err = c.lookAt(ctx, at, func(ctx context.Context, at runnelv1.RecordServiceClient) (err error) {
-		resp, err = at.ReadRecords(ctx, &runnelv1.ReadRecordsRequest{Iterator: iterator, Limit: count(limit)})
+		resp, err = at.ReadRecords(ctx, &runnelv1.ReadRecordsRequest{Iterator: iterator, Limit: count(limit), AcceptCompressed: true})
 		return err
 	})
 	if err != nil {
@@ -130,7 +139,7 @@ func (c *Client) Read(ctx context.Context, iterator string, limit int) (batch *B
 	if resp.GetForwarded() {
 		c.routing.forwarded(at.place)
 	}
-	blocks, err := parseBlocks(resp.GetBlocks())
+	blocks, _, err := parseBlocks(resp.GetBlocks())
 	if err != nil {
 		return nil, "", err
 	}

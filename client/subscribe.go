@@ -270,7 +270,7 @@ func (s *Subscription) doubt() {
 }
 
 func (s *Subscription) batch(m *runnelv1.SubscribeBlocks) (*Batch, error) {
-	blocks, err := parseBlocks(m.GetBlocks())
+	blocks, bytes, err := parseBlocks(m.GetBlocks())
 	if err != nil {
 		return nil, err
 	}
@@ -278,9 +278,7 @@ func (s *Subscription) batch(m *runnelv1.SubscribeBlocks) (*Batch, error) {
 	b := &Batch{
 		Shard: s.shard, MillisBehind: m.GetMillisBehind(), MillisStale: m.GetStaleMs(), shard: s.of, blocks: blocks, next: next,
 	}
-	for _, blk := range m.GetBlocks() {
-		s.granted -= len(blk.GetEncoded())
-	}
+	s.granted -= bytes
 	if !planted.On(planted.FollowerRepeats) {
 		s.from = AtPosition(next)
 	}

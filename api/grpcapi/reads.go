@@ -24,6 +24,20 @@ type tailFinder interface {
 	NearTail(ctx context.Context, token string) bool
 }
 
+// compressedReader is implemented by brokers that can return blocks as they are stored.
+type compressedReader interface {
+	ReadCompressed(ctx context.Context, token string, limit, maxBytes int) (stream.ReadResult, error)
+}
+
+// readFunc returns the broker's method that serves req. The node's own services get expanded blocks,
+// which they share with other readers, and which their share of the memory then counts.
+func (s *recordService[S]) readFunc(req *runnelv1.ReadRecordsRequest) func(context.Context, string, int, int) (stream.ReadResult, error) {
+	if b, ok := s.broker.(compressedReader); ok && req.GetAcceptCompressed() && !s.cfg.ForServices {
+		return b.ReadCompressed
+	}
+	return s.broker.ReadUpTo
+}
+
 // borrowRead waits for memory for the response to a read. A reader near the tail does not queue behind
 // replays.
 func (s *recordService[S]) borrowRead(ctx context.Context, token string) (*loan, error) {

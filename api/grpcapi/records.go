@@ -107,7 +107,7 @@ func (s *recordService[S]) ReadRecords(ctx context.Context, req *runnelv1.ReadRe
 		return nil, wire.Status(err)
 	}
 	defer whenSent(ctx, l)
-	res, err := s.broker.ReadUpTo(ctx, req.GetIterator(), int(limit), int(l.bytes))
+	res, err := s.readFunc(req)(ctx, req.GetIterator(), int(limit), int(l.bytes))
 	if err != nil {
 		l.back()
 		return nil, wire.Status(err)

@@ -89,6 +89,7 @@ func (p *pusher[S]) begin(ctx context.Context) error {
 	place, placeErr := from(p.start.GetFrom())
 	terms, termsErr := termsOf(p.start)
 	terms.LimitAnonymous = p.service.cfg.LimitSubscriptions
+	terms.AcceptCompressed = p.start.GetAcceptCompressed() && !p.service.cfg.ForServices // see readFunc
 	if err := cmp.Or(stream.CheckFullName(p.start.GetStream()), checkShard(p.start.GetShard()), placeErr, termsErr); err != nil {
 		return err
 	}
@@ -246,8 +247,8 @@ func (p *pusher[S]) read(ctx context.Context, have uint64) (pushed, error) {
 	p.block = largest
 	if len(event.Blocks) == 1 && bytes > 2*want {
 		p.giveBack(l)
-		if uint64(bytes) > have {
-			return pushed{again: true}, p.starve(ctx, bytes)
+		if need := event.Blocks[0].Block.ExpandedSize(); uint64(need) > have {
+			return pushed{again: true}, p.starve(ctx, need)
 		}
 		p.sub.Rewind(p.at)
 		return pushed{again: true}, nil
@@ -286,6 +287,7 @@ func (p *pusher[S]) wait(ctx context.Context, have uint64) (pushed, error) {
 	return m, nil
 }
 
+// sizes returns the memory that blocks hold. Credit and pacing count their expanded size instead.
 func sizes(blocks []broker.ReadBlock) (all, largest int) {
 	for i := range blocks {
 		n := len(blocks[i].Block.Encoded())
@@ -326,7 +328,7 @@ func (p *pusher[S]) sendAll(ctx context.Context, m *pushed) (lags bool, err erro
 		if n == 0 {
 			m.Ended = false
 			m.loan.back()
-			return true, p.starve(ctx, len(blocks[0].Block.Encoded()))
+			return true, p.starve(ctx, blocks[0].Block.ExpandedSize())
 		}
 		p.credit.Use(bytes)
 		p.at = blocks[n-1].Last + 1
@@ -370,7 +372,7 @@ func (p *pusher[S]) sendExpired(m *pushed) error {
 // fitting is how many of the blocks go into one message and the credit.
 func fitting(blocks []broker.ReadBlock, credit uint64) (n int, bytes uint64) {
 	for n < len(blocks) {
-		more := uint64(len(blocks[n].Block.Encoded()))
+		more := uint64(blocks[n].Block.ExpandedSize())
 		if bytes+more > credit || n > 0 && bytes+more > 2*pushBytes {
 			break
 		}
@@ -402,7 +404,7 @@ func (p *pusher[S]) send(blocks []broker.ReadBlock, behind int64, of broker.Subs
 	bytes := 0
 	for i := range blocks {
 		b := &blocks[i]
-		bytes += len(b.Block.Encoded())
+		bytes += b.Block.ExpandedSize()
 		p.blocks = append(p.blocks, wire.Block{Encoded: b.Block.Encoded(), First: b.First, Last: b.Last})
 	}
 	push := wire.Push{Blocks: p.blocks, Next: p.at, MillisBehind: behind, StaleMs: of.StaleMs, Forwarded: of.Forwarded}

@@ -178,6 +178,10 @@ func (p *peer) Read(ctx context.Context, req broker.ReadRequest) (part broker.Pa
 	if err != nil {
 		return part, admitted(wire.FromStatus(err))
 	}
+	parse := stream.ParseBlock
+	if req.AcceptCompressed {
+		parse = stream.ParseCompressedBlock
+	}
 	for first := true; ; first = false {
 		m, err := answers.Recv()
 		if errors.Is(err, io.EOF) && !first {
@@ -192,7 +196,7 @@ func (p *peer) Read(ctx context.Context, req broker.ReadRequest) (part broker.Pa
 			}
 		}
 		for _, b := range m.GetBlocks() {
-			block, err := stream.ParseBlock(b.GetBlock())
+			block, err := parse(b.GetBlock())
 			if err != nil {
 				return broker.Part{}, stream.Wrap(stream.CodeInternal, err, "a block was corrupted in transit from node "+p.node)
 			}

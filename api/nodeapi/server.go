@@ -73,6 +73,7 @@ func openRequest(m *nodev1.ReadRequest) broker.ReadRequest {
 		MaxRecords: int(min(m.GetMaxRecords(), stream.MaxReadRecords)), MaxBytes: int(min(m.GetMaxBytes(), stream.MaxReadBytes)),
 		Whole: m.GetWhole(), Charge: m.GetCharge(), Wait: m.GetWait(), Stale: m.GetStale(),
 		ReportExpired: m.GetReportExpired(), UnreadSinceMs: m.GetUnreadSinceMs(), CountFrom: stream.Position(m.GetCountFrom()),
+		AcceptCompressed: m.GetAcceptCompressed(),
 	}
 }
 
@@ -82,5 +83,6 @@ func sealRequest(r broker.ReadRequest) *nodev1.ReadRequest {
 		Stream: uint64(r.Shard.Stream), Shard: r.Shard.Index, From: uint64(r.From), MaxRecords: bounded(r.MaxRecords),
 		MaxBytes: bounded(r.MaxBytes), Whole: r.Whole, Charge: r.Charge, Wait: r.Wait, Stale: r.Stale,
 		ReportExpired: r.ReportExpired, UnreadSinceMs: r.UnreadSinceMs, CountFrom: uint64(r.CountFrom),
+		AcceptCompressed: r.AcceptCompressed,
 	}
 }

@@ -10,7 +10,7 @@
 // comes, and leaves the room to the others.
 //
 // It is not a cache of what was read: nothing is put in by reading, but for the
-// opened form of blocks that are sealed or compressed. Any goroutine may call any method.
+// decrypted and expanded forms of its blocks. It is safe for concurrent use.
 package tailcache
 
 import (
@@ -36,8 +36,11 @@ type Pack struct {
 	First, Last stream.Position
 	stream.Pack
 
-	entry  *held
-	opened map[uint32]stream.Block // by shard index; guarded by Cache.mu
+	entry *held
+
+	// The decrypted and the expanded forms of blocks, by shard index. Cache.mu guards the maps.
+	opened   map[uint32]stream.Block
+	expanded map[uint32]*expansion
 }
 
 // Entry is the blocks of one log entry, in the order of their positions. Bytes is what they keep in
@@ -175,7 +178,8 @@ func (c *Cache) Pack(group uint32, p stream.Position) (_ stream.Pack, hit bool) 
 }
 
 // Block returns a shard's block in the pack that holds position p. The block is decrypted if a reader
-// has passed it to Opened. An error means that the cached pack is corrupt or has no such block.
+// has passed it to Opened, but never expanded. An error means that the cached pack is corrupt or has no
+// such block.
 func (c *Cache) Block(group uint32, p stream.Position, shard uint32) (block stream.Block, hit bool, err error) {
 	var opened bool
 	c.mu.Lock()
@@ -235,9 +239,8 @@ func (c *Cache) shrink() {
 	}
 }
 
-// Opened puts the opened form of a sealed or compressed block in its place, so that it is opened
-// once for all readers. It counts beside the stored one, whose memory goes with its
-// entry.
+// Opened puts the decrypted form of a sealed block in its place, so that later readers need not decrypt
+// it. It counts beside the stored form, whose memory is freed with its entry.
 func (c *Cache) Opened(group uint32, shard stream.ShardID, opened stream.Block) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -249,11 +252,16 @@ func (c *Cache) Opened(group uint32, shard stream.ShardID, opened stream.Block) 
 		entry = t.keepOpened(opened)
 	}
 	if entry != nil {
-		entry.bytes += size
-		entry.share.used += size
-		c.used += size
-		c.shrink()
+		c.grow(entry, size)
 	}
+}
+
+// grow counts more memory for an entry that is in the cache.
+func (c *Cache) grow(entry *held, bytes int64) {
+	entry.bytes += bytes
+	entry.share.used += bytes
+	c.used += bytes
+	c.shrink()
 }
 
 // keepOpened returns the entry that now holds the opened block, or nil if it was not needed.
@@ -261,7 +269,7 @@ func (p *Pack) keepOpened(shard uint32, opened stream.Block) *held {
 	if _, ok := p.opened[shard]; ok {
 		return nil
 	}
-	if stored, err := p.block(shard); err != nil || stored.Header() != opened.Header() || !stored.Sealed() && !stored.Compressed() {
+	if stored, err := p.block(shard); err != nil || stored.Header() != opened.Header() || !stored.Sealed() {
 		return nil
 	}
 	if p.opened == nil {

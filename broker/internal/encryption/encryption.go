@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"log/slog"
+	"runtime"
 
 	"github.com/runnel-io/runnel/broker/datakeys"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
@@ -27,13 +28,18 @@ type Service struct {
 	account metadata.Account
 	log     *slog.Logger
 	groups  *shardgroup.Service
+
+	expanding chan struct{} // has an element for each large block that is being expanded for one reader
 }
 
 // New returns a Service whose data keys are wrapped by kms. With a nil kms, streams cannot be encrypted.
 func New(groups *shardgroup.Service, kms keyring.KMS) *Service {
 	c := groups.Cluster()
 	keys := datakeys.New(datakeys.Config{KMS: kms, Elapsed: c.Elapsed, Random: rand.Reader})
-	return &Service{DataKeys: keys, cluster: c, meta: c.Metadata(), account: groups.Account(), log: c.Logger(), groups: groups}
+	return &Service{
+		DataKeys: keys, cluster: c, meta: c.Metadata(), account: groups.Account(), log: c.Logger(), groups: groups,
+		expanding: make(chan struct{}, runtime.GOMAXPROCS(0)),
+	}
 }
 
 // SealFor returns the key for a stream's new records, or nil if it is not encrypted. An error explains
@@ -50,8 +56,8 @@ func (svc *Service) SealFor(ctx context.Context, s *metadata.Stream) (*stream.Se
 	return key.Seal()
 }
 
-// OpenBlocks decrypts and expands the blocks of one read, and returns those before the first failure. It
-// returns an error only if the first block fails.
+// OpenBlocks decrypts the blocks of one read, and returns those before the first failure. It returns an
+// error only if the first block fails. Compressed blocks stay compressed.
 func (svc *Service) OpenBlocks(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, blocks []stream.Block) ([]stream.Block, error) {
 	var number uint32
 	var key *stream.DataKey
@@ -62,7 +68,7 @@ func (svc *Service) OpenBlocks(ctx context.Context, r shardgroup.ShardRef, g *sh
 			key, err = svc.dataKey(ctx, r, number)
 		}
 		// Another reader may have decrypted the block already, but its key may have been disabled since.
-		if err == nil && (block.Sealed() || block.Compressed()) {
+		if err == nil && block.Sealed() {
 			blocks[i], err = svc.openBlock(r, g, key, block)
 		}
 		if err != nil && i > 0 {
@@ -76,27 +82,51 @@ func (svc *Service) OpenBlocks(ctx context.Context, r shardgroup.ShardRef, g *sh
 }
 
 func (svc *Service) openBlock(r shardgroup.ShardRef, g *shardgroup.Group, key *stream.DataKey, block stream.Block) (stream.Block, error) {
-	opened, err := decode(key, r.Shard.ID, block)
-	if stream.CodeOf(err) == stream.CodeCorrupt { // despite a valid checksum
-		err = fmt.Errorf("%s of stream %d in group %d: %w", r.Shard.ID.Name(), r.Stream.ID, g.ID, err)
-		svc.log.Error("stored data is corrupt", "error", err)
-		svc.groups.ReportCorrupt(g.ID, err)
-		return stream.Block{}, stream.Wrap(stream.CodeCorrupt, err, "stored data is corrupt")
-	}
+	opened, err := key.Open(block, r.Shard.ID)
 	if err != nil {
-		return stream.Block{}, err
+		return stream.Block{}, svc.reportCorrupt(r, err)
 	}
 	svc.groups.Cache.Opened(g.ID, r.Shard.ID, opened)
 	return opened, nil
 }
 
-func decode(key *stream.DataKey, shard stream.ShardID, block stream.Block) (_ stream.Block, err error) {
-	if block.Sealed() {
-		if block, err = key.Open(block, shard); err != nil {
-			return stream.Block{}, err
-		}
+// ExpandStored is Expand for a block of this node's replica, which it reports as corrupt on failure.
+func (svc *Service) ExpandStored(r shardgroup.ShardRef, block stream.Block) (stream.Block, error) {
+	block, err := svc.Expand(r, block)
+	return block, svc.reportCorrupt(r, err)
+}
+
+// smallBlockBytes is the least memory that a reader reserves, so a block up to this size is accounted for.
+const smallBlockBytes = 32 << 10
+
+// Expand returns a decrypted block in the form that yields records. Readers share the result if the
+// block is in the tail cache.
+func (svc *Service) Expand(r shardgroup.ShardRef, block stream.Block) (stream.Block, error) {
+	if !block.Compressed() {
+		return block, nil
+	}
+	if expanded, hit, err := svc.groups.Cache.Expand(r.Shard.Group, r.Shard.ID, block); hit {
+		return expanded, err
+	}
+	// A reader learns only afterwards that a block exceeds the memory that it has reserved. Thousands of
+	// readers must not allocate such blocks at the same time.
+	if block.ExpandedSize() > smallBlockBytes {
+		svc.expanding <- struct{}{}
+		defer func() { <-svc.expanding }()
 	}
 	return block.Expand(frames.Expand)
+}
+
+// reportCorrupt reports a block that cannot be decoded despite a valid checksum, and returns the error
+// for the reader. It returns other errors unchanged.
+func (svc *Service) reportCorrupt(r shardgroup.ShardRef, err error) error {
+	if err == nil || stream.CodeOf(err) != stream.CodeCorrupt {
+		return err
+	}
+	err = fmt.Errorf("%s of stream %d in group %d: %w", r.Shard.ID.Name(), r.Stream.ID, r.Shard.Group, err)
+	svc.log.Error("stored data is corrupt", "error", err)
+	svc.groups.ReportCorrupt(r.Shard.Group, err)
+	return stream.Wrap(stream.CodeCorrupt, err, "stored data is corrupt")
 }
 
 // dataKey returns a stream's data key by number. A new key may be in use before it reaches this node's

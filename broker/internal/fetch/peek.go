@@ -134,6 +134,9 @@ func (svc *Service) handlePeek(ctx context.Context, req PeekRequest) (Peeked, er
 	}
 	p := Peeked{CreatedSec: r.Shard.CreatedSec, Blocks: make([][]byte, len(blocks))}
 	for i, b := range blocks {
+		if b, err = svc.keys.ExpandStored(r, b); err != nil {
+			return Peeked{}, err
+		}
 		if p.Blocks[i] = b.Encoded(); len(p.Blocks[i]) < smallBlockBytes {
 			p.Blocks[i] = bytes.Clone(p.Blocks[i])
 		}

@@ -21,6 +21,15 @@ func (svc *Service) Read(ctx context.Context, token string, limit int) (stream.R
 
 // ReadUpTo is Read with a lower limit on the bytes returned.
 func (svc *Service) ReadUpTo(ctx context.Context, token string, limit, maxBytes int) (stream.ReadResult, error) {
+	return svc.readIterator(ctx, token, limit, maxBytes, false)
+}
+
+// ReadCompressed is ReadUpTo for a caller that accepts compressed blocks.
+func (svc *Service) ReadCompressed(ctx context.Context, token string, limit, maxBytes int) (stream.ReadResult, error) {
+	return svc.readIterator(ctx, token, limit, maxBytes, true)
+}
+
+func (svc *Service) readIterator(ctx context.Context, token string, limit, maxBytes int, acceptCompressed bool) (stream.ReadResult, error) {
 	if limit < 1 || limit > stream.MaxReadRecords {
 		return stream.ReadResult{}, stream.Errorf(stream.CodeValidation, "the read limit must be 1 to %d records, not %d", stream.MaxReadRecords, limit)
 	}
@@ -31,7 +40,9 @@ func (svc *Service) ReadUpTo(ctx context.Context, token string, limit, maxBytes 
 	if err != nil {
 		return stream.ReadResult{}, err
 	}
-	p, err := svc.read(ctx, r, ReadRequest{From: from, MaxRecords: limit, MaxBytes: min(maxBytes, stream.MaxReadBytes), Charge: true})
+	p, err := svc.read(ctx, r, ReadRequest{
+		From: from, MaxRecords: limit, MaxBytes: min(maxBytes, stream.MaxReadBytes), Charge: true, AcceptCompressed: acceptCompressed,
+	})
 	if err != nil {
 		return stream.ReadResult{}, err
 	}
@@ -97,6 +108,10 @@ type ReadRequest struct {
 	// CountFrom keeps the blocks before it out of the shard's read counters, because the reader has had
 	// them counted already. It needs Whole.
 	CountFrom stream.Position
+
+	// AcceptCompressed allows compressed blocks in the result, which yield no records until they are
+	// expanded. Limits and quotas count their uncompressed size.
+	AcceptCompressed bool
 }
 
 // Part is the result of one read of a shard. Its records alias memory shared with other readers and
@@ -130,7 +145,7 @@ func (svc *Service) read(ctx context.Context, r shardgroup.ShardRef, req ReadReq
 		if node == "" {
 			p, err = svc.ReadLocal(ctx, req)
 		} else {
-			p, err = svc.cfg.Peer(node).Read(ctx, req)
+			p, err = svc.readPeer(ctx, node, r, req)
 		}
 		p.Forwarded = node != ""
 		return err
@@ -151,11 +166,28 @@ func (svc *Service) readStale(ctx context.Context, r shardgroup.ShardRef, req Re
 		if node == svc.cluster.NodeID() {
 			continue
 		}
-		if p, perr := svc.cfg.Peer(node).Read(ctx, req); perr == nil {
+		if p, perr := svc.readPeer(ctx, node, r, req); perr == nil {
 			return p, nil
 		}
 	}
 	return Part{}, err
+}
+
+// readPeer reads from another node. Blocks cross the network compressed, and are expanded here if the
+// reader needs that.
+func (svc *Service) readPeer(ctx context.Context, node string, r shardgroup.ShardRef, req ReadRequest) (Part, error) {
+	peer, compressed := svc.cfg.Peer(node), req
+	compressed.AcceptCompressed = true
+	p, err := peer.Read(ctx, compressed)
+	if err != nil || req.AcceptCompressed {
+		return p, err
+	}
+	for i := range p.Blocks {
+		if p.Blocks[i].Block, err = svc.keys.Expand(r, p.Blocks[i].Block); err != nil {
+			return peer.Read(ctx, req) // the node that stores the block must find the corruption and report it
+		}
+	}
+	return p, nil
 }
 
 // ReadLocal reads from this node's replica of the shard's group, which must be the leader unless the
@@ -233,11 +265,10 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 	}
 	p := Part{Shard: shardgroup.ShardInfo(r.Shard), Next: next}
 	p.Blocks = slices.Grow(p.Blocks, len(blocks))
-	fill := (*Part).fill
-	if req.Whole {
-		fill = (*Part).fillWhole
+	err = p.fill(blocks, req, func(b stream.Block) (stream.Block, error) { return svc.keys.ExpandStored(r, b) })
+	if err != nil && len(p.Blocks) == 0 { // otherwise the next read begins at the corrupt block
+		return Part{}, err
 	}
-	fill(&p, blocks, req.From, req.MaxRecords, req.MaxBytes)
 	svc.finishPart(r, &p, st, g.Coalescer)
 	if req.ReportExpired {
 		if err := findExpired(ctx, g, st, knownMs, req, &p); err != nil {
@@ -247,18 +278,33 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 	return p, nil
 }
 
-// fill takes the records at and after from, up to the bounds.
-func (p *Part) fill(blocks []stream.Block, from stream.Position, maxRecords, maxBytes int) {
-	for _, block := range blocks {
+// fill takes the records at and after req.From, up to the limits. With req.Whole it takes whole blocks,
+// and at least one, so that no block crosses the wire twice; only the first may begin before req.From.
+//
+// It expands only the blocks that it takes, and stops at the first that fails. A block of which the
+// reader gets a part is always expanded, because the sizes of its records are needed.
+func (p *Part) fill(blocks []stream.Block, req ReadRequest, expand func(stream.Block) (stream.Block, error)) (err error) {
+	for i, block := range blocks {
 		h := block.Header()
-		rb := stream.ReadBlock{Block: block, First: max(from, h.First), Last: block.Last()}
-		whole := rb.First == h.First && p.Records+int(h.Count) <= maxRecords && p.Bytes+int(h.Bytes) <= maxBytes
-		full := false
-		if whole {
+		fits := p.Records+int(h.Count) <= req.MaxRecords && p.Bytes+int(h.Bytes) <= req.MaxBytes
+		if i > 0 && !fits && (req.Whole || p.Records >= req.MaxRecords) {
+			return nil
+		}
+		rb := stream.ReadBlock{Block: block, First: max(req.From, h.First), Last: block.Last()}
+		whole, full := rb.First == h.First && (fits || req.Whole), false
+		if block.Compressed() && (!whole || !req.AcceptCompressed) {
+			if rb.Block, err = expand(block); err != nil {
+				return err
+			}
+		}
+		switch {
+		case whole:
 			p.Records += int(h.Count)
 			p.Bytes += int(h.Bytes)
-		} else {
-			full = p.fillPart(&rb, maxRecords, maxBytes)
+		case req.Whole:
+			p.fillPart(&rb, math.MaxInt, math.MaxInt)
+		default:
+			full = p.fillPart(&rb, req.MaxRecords, req.MaxBytes)
 		}
 		if rb.Last >= rb.First {
 			p.Blocks = append(p.Blocks, rb)
@@ -266,30 +312,10 @@ func (p *Part) fill(blocks []stream.Block, from stream.Position, maxRecords, max
 			p.ArrivedMs = h.ArrivedMs
 		}
 		if full {
-			return
+			return nil
 		}
 	}
-}
-
-// fillWhole takes whole blocks up to the bounds, and at least one, so that no
-// block crosses the wire twice. Only the first may begin before from.
-func (p *Part) fillWhole(blocks []stream.Block, from stream.Position, maxRecords, maxBytes int) {
-	for i, block := range blocks {
-		h := block.Header()
-		if i > 0 && (p.Records+int(h.Count) > maxRecords || p.Bytes+int(h.Bytes) > maxBytes) {
-			return
-		}
-		rb := stream.ReadBlock{Block: block, First: max(from, h.First), Last: block.Last()}
-		if rb.First == h.First {
-			p.Records += int(h.Count)
-			p.Bytes += int(h.Bytes)
-		} else {
-			p.fillPart(&rb, math.MaxInt, math.MaxInt)
-		}
-		p.Blocks = append(p.Blocks, rb)
-		p.Next = rb.Last + 1
-		p.ArrivedMs = h.ArrivedMs
-	}
+	return nil
 }
 
 // fillPart cuts rb at the last record within the bounds, and reports whether they were reached.

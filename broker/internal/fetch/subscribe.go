@@ -34,6 +34,8 @@ type Subscription struct {
 	asOf         time.Duration // that follower's freshness, on the monotonic clock
 	forwarded    bool          // another node served it
 
+	acceptCompressed bool
+
 	reportExpired bool
 	unreadSinceMs int64 // no record from next on arrived earlier
 }
@@ -61,6 +63,8 @@ type Terms struct {
 	StreamID stream.StreamID
 	// ReportExpired sets SubscriptionEvent.Expired, also in events without records.
 	ReportExpired bool
+	// AcceptCompressed allows compressed blocks in events. They yield no records until they are expanded.
+	AcceptCompressed bool
 }
 
 // Subscribe starts reading a shard at a position. It charges no read quota.
@@ -105,7 +109,7 @@ func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from st
 		s.Close()
 		return nil, svc.groups.Replaced(name)
 	}
-	s.maxStale, s.reportExpired = t.MaxStale, t.ReportExpired
+	s.maxStale, s.reportExpired, s.acceptCompressed = t.MaxStale, t.ReportExpired, t.AcceptCompressed
 	if t.Consumer == "" && t.LimitAnonymous {
 		s.pace = svc.throttle.Pace(s.r.Shard.ID, throttle.Consumer{})
 	}
@@ -163,7 +167,7 @@ const newLeaderTimeout = 2500 * time.Millisecond
 // read again.
 func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
 	req := ReadRequest{From: s.next, MaxRecords: stream.MaxReadRecords, MaxBytes: max(maxBytes, 1), Whole: true, CountFrom: s.countFrom}
-	req.ReportExpired, req.UnreadSinceMs = s.reportExpired, s.unreadSinceMs
+	req.ReportExpired, req.UnreadSinceMs, req.AcceptCompressed = s.reportExpired, s.unreadSinceMs, s.acceptCompressed
 	if s.behind {
 		if p, err := s.catchUp(ctx, req, cluster.OperationTimeout); err != nil || p.hasNews() || p.Stale {
 			return p, err

@@ -132,11 +132,12 @@ type ReadRequest struct {
 	Wait       bool                   `protobuf:"varint,8,opt,name=wait,proto3" json:"wait,omitempty"`
 	Stale      bool                   `protobuf:"varint,9,opt,name=stale,proto3" json:"stale,omitempty"`
 	// See broker.ReadRequest.
-	ReportExpired bool   `protobuf:"varint,10,opt,name=report_expired,json=reportExpired,proto3" json:"report_expired,omitempty"`
-	UnreadSinceMs int64  `protobuf:"varint,11,opt,name=unread_since_ms,json=unreadSinceMs,proto3" json:"unread_since_ms,omitempty"`
-	CountFrom     uint64 `protobuf:"varint,12,opt,name=count_from,json=countFrom,proto3" json:"count_from,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ReportExpired    bool   `protobuf:"varint,10,opt,name=report_expired,json=reportExpired,proto3" json:"report_expired,omitempty"`
+	UnreadSinceMs    int64  `protobuf:"varint,11,opt,name=unread_since_ms,json=unreadSinceMs,proto3" json:"unread_since_ms,omitempty"`
+	CountFrom        uint64 `protobuf:"varint,12,opt,name=count_from,json=countFrom,proto3" json:"count_from,omitempty"`
+	AcceptCompressed bool   `protobuf:"varint,13,opt,name=accept_compressed,json=acceptCompressed,proto3" json:"accept_compressed,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ReadRequest) Reset() {
@@ -251,6 +252,13 @@ func (x *ReadRequest) GetCountFrom() uint64 {
 		return x.CountFrom
 	}
 	return 0
+}
+
+func (x *ReadRequest) GetAcceptCompressed() bool {
+	if x != nil {
+		return x.AcceptCompressed
+	}
+	return false
 }
 
 type ReadResponse struct {
@@ -822,7 +830,7 @@ const file_node_v1_broker_proto_rawDesc = "" +
 	"\x06method\x18\x01 \x01(\tR\x06method\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\"\"\n" +
 	"\fCallResponse\x12\x12\n" +
-	"\x04body\x18\x01 \x01(\fR\x04body\"\xd3\x02\n" +
+	"\x04body\x18\x01 \x01(\fR\x04body\"\x80\x03\n" +
 	"\vReadRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\x04R\x06stream\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x12\n" +
@@ -838,7 +846,8 @@ const file_node_v1_broker_proto_rawDesc = "" +
 	" \x01(\bR\rreportExpired\x12&\n" +
 	"\x0funread_since_ms\x18\v \x01(\x03R\runreadSinceMs\x12\x1d\n" +
 	"\n" +
-	"count_from\x18\f \x01(\x04R\tcountFrom\"U\n" +
+	"count_from\x18\f \x01(\x04R\tcountFrom\x12+\n" +
+	"\x11accept_compressed\x18\r \x01(\bR\x10acceptCompressed\"U\n" +
 	"\fReadResponse\x12\x12\n" +
 	"\x04part\x18\x01 \x01(\fR\x04part\x121\n" +
 	"\x06blocks\x18\x02 \x03(\v2\x19.runnel.node.v1.ReadBlockR\x06blocks\"K\n" +
