@@ -2,13 +2,17 @@ package ingest
 
 import (
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/domain/compression"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 )
 
 // codecOf returns the codec for a stream's new records.
 func (svc *Service) codecOf(s *metadata.Stream) frames.Codec {
-	if _, encrypted := s.Settings().NewestKey(); encrypted || svc.meta.Topology().Version < metadata.VersionRepair {
-		return frames.None
+	switch svc.meta.Compression(s) {
+	case compression.Fast:
+		return frames.Fast
+	case compression.Small:
+		return frames.Small
 	}
-	return frames.Fast
+	return frames.None
 }
