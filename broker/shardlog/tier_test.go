@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/internal/domain/tier"
 	"github.com/runnel-io/runnel/internal/domain/tier/tiertest"
+	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
@@ -88,6 +89,7 @@ func (x *tiered) write(id SegmentID, of stream.StreamID) (o tierstate.Object, an
 		return o, false
 	}
 	ref, err := tier.Upload(context.Background(), x.client, o.Name(1), func(w *tier.Writer) error {
+		w.Compress(frames.Codec(o.Attempt % 3)) // each leader may see another setting
 		return Regroup(x.store, 1, id, of, func(shard stream.ShardID, b stream.Block, before uint64) error {
 			o.Add(shard.Index, b)
 			return w.Add(shard, b, before)

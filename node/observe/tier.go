@@ -37,8 +37,8 @@ func registerTierClient(reg prometheus.Registerer, client *tier.Client) {
 	reg.MustRegister(metric.Of(client.Stats,
 		metric.Counter("runnel_tier_written_bytes_total", "Bytes uploaded to tiered storage.", nil, func(s c) float64 { return float64(s.WrittenBytes) }),
 		metric.Counter("runnel_tier_read_bytes_total", "Bytes downloaded for readers, verification and backups.", nil, func(s c) float64 { return float64(s.ReadBytes) }),
-		metric.Counter("runnel_tier_cache_hits_total", "Chunks of objects found in the cache.", nil, func(s c) float64 { return float64(s.CacheHits) }),
-		metric.Counter("runnel_tier_cache_misses_total", "Chunks of objects that were not in the cache.", nil, func(s c) float64 { return float64(s.CacheMisses) }),
+		metric.Counter("runnel_tier_cache_hits_total", "Pages of objects found in the cache.", nil, func(s c) float64 { return float64(s.CacheHits) }),
+		metric.Counter("runnel_tier_cache_misses_total", "Pages of objects that were not in the cache.", nil, func(s c) float64 { return float64(s.CacheMisses) }),
 		metric.Gauge("runnel_tier_cache_bytes", "Size of the in-memory cache of objects.", nil, func(s c) float64 { return float64(s.CacheBytes) }),
 	))
 	type r = tier.Requests

@@ -27,7 +27,7 @@ const (
 	// evicts as fast as it uploads therefore downloads each object only once.
 	verifiedFor = time.Minute
 	// verifyBytes limits the total size of the objects that a node verifies at a time, because one block
-	// can be all of an object. A larger object is verified alone.
+	// can be all of an object. Each also counts an expanded page. A larger object is verified alone.
 	verifyBytes = 8 << 20
 	// holdFor is how long evictions skip a segment that is damaged both locally and in an object.
 	holdFor = 5 * time.Minute
@@ -143,7 +143,7 @@ func (o *Offloader) check(ctx context.Context, ref tier.Ref, fresh bool) error {
 		defer cancel()
 		return tier.Check(ctx, o.node.cfg.Client, ref)
 	}
-	bytes := min(ref.Bytes, verifyBytes)
+	bytes := min(ref.Bytes+tier.MaxPageBytes, verifyBytes)
 	if err := o.node.verifying.Acquire(ctx, bytes); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -77,6 +78,16 @@ func (n *Node) usable() error {
 		return errOldFormat
 	}
 	return nil
+}
+
+// codecOf returns the codec for a stream's next object. Nodes need not agree on it, because every upload
+// has its own name and commits its own checksum.
+func (n *Node) codecOf(id stream.StreamID) frames.Codec {
+	s, ok := n.cfg.Metadata.StreamByID(id)
+	if !ok {
+		return frames.None
+	}
+	return n.cfg.Metadata.Compression(s).Codec()
 }
 
 // Demand says which segments a replica needs to be rid of. A late or repeated one does no harm.

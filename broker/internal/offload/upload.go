@@ -168,6 +168,7 @@ func (o *Offloader) write(ctx context.Context, object *tierstate.Object) error {
 	stall := time.AfterFunc(stallTimeout, cancel)
 	store := o.node.cfg.Store
 	ref, err := tier.Upload(ctx, o.node.cfg.Client, object.Name(o.group), func(w *tier.Writer) error {
+		w.Compress(o.node.codecOf(object.Stream))
 		snapshot, bytes := store.NewSnapshot(), 0
 		err := shardlog.Regroup(snapshot, o.group, shardlog.SegmentID(object.Segment), object.Stream, func(id stream.ShardID, b stream.Block, before uint64) error {
 			if !o.cfg.Coalescer.Serving() {

@@ -4,6 +4,7 @@ package compression
 import (
 	"fmt"
 
+	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -33,6 +34,17 @@ func (s Setting) Check() *stream.Error {
 		return stream.Errorf(stream.CodeValidation, "compression must be default, none, fast or small")
 	}
 	return nil
+}
+
+// Codec returns the codec of a setting that Effective has resolved.
+func (s Setting) Codec() frames.Codec {
+	switch s {
+	case Fast:
+		return frames.Fast
+	case Small:
+		return frames.Small
+	}
+	return frames.None
 }
 
 // Effective resolves Default. An encrypted stream is compressed only on request: a block mixes the

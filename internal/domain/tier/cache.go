@@ -1,12 +1,10 @@
 package tier
 
-import "github.com/runnel-io/runnel/stream"
-
 const (
-	// indexPart is the part number of an object's index. Chunks have their number in the index.
+	// indexPart is the part number of an object's index. A page has the number of its first chunk.
 	indexPart = -1
 	// entryOverhead is about what an entry, its channel and its slot in the map take.
-	entryOverhead = 384
+	entryOverhead = 432
 )
 
 type cacheKey struct {
@@ -14,7 +12,7 @@ type cacheKey struct {
 	part int
 }
 
-// An entry is a chunk or an index that is cached or being downloaded. A reader may keep using an
+// An entry is a page or an index that is cached or being downloaded. A reader may keep using an
 // entry that has been evicted.
 type entry struct {
 	key cacheKey
@@ -22,7 +20,7 @@ type entry struct {
 	// These fields are constant once loaded is closed.
 	loaded chan struct{}
 	index  *index
-	blocks []stream.Block
+	page   contents
 	err    error
 
 	// The rest is guarded by Client.mu.
@@ -36,7 +34,8 @@ type entry struct {
 
 // cache is an LRU cache that also decides how far to read ahead. Entries count from the start of their
 // download but cannot be evicted before its end, so downloads must be limited to the capacity:
-// readers may wait for one half of it, and the other half is for reading ahead.
+// readers may wait for one half of it, and the other half is for reading ahead. Pages are held and
+// counted expanded.
 type cache struct {
 	capacity, bytes int64
 	limit           int64 // the capacity, or less while the node is short of memory

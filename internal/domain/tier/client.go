@@ -55,7 +55,7 @@ type Stats struct {
 	Missing, Corrupt uint64
 	LastDamaged      string
 
-	CacheHits, CacheMisses uint64 // in chunks
+	CacheHits, CacheMisses uint64 // in pages
 	CacheBytes             int64  // held now
 }
 

@@ -13,7 +13,7 @@ const (
 	// stallTimeout ends a request that delivers nothing for this long. The time that the caller
 	// spends between reads does not count.
 	stallTimeout = 20 * time.Second
-	// maxResumes is how often a download that breaks off is resumed within one chunk.
+	// maxResumes is how often a download that breaks off is resumed within one page.
 	maxResumes = 2
 )
 

@@ -2,7 +2,6 @@ package tier
 
 import (
 	"context"
-	"unsafe"
 
 	"github.com/runnel-io/runnel/stream"
 )
@@ -68,12 +67,15 @@ func (e *entry) wait(ctx context.Context) error {
 
 // index returns the loaded entry of an object's index.
 func (c *Client) index(ctx context.Context, ref Ref) (*entry, error) {
-	key, bytes := cacheKey{ref, indexPart}, 2*int64(ref.IndexBytes) // encoded and decoded
+	key, bytes := cacheKey{ref, indexPart}, int64(ref.IndexBytes)*5/2 // encoded and decoded
 	entries, _, err := c.obtain(ctx, key, bytes, func() ([]*entry, func()) {
 		e := c.cache.begin(key, bytes, false)
 		return []*entry{e}, func() {
-			e.index, e.err = readIndex(c.ctx, c, ref)
-			c.finish(e, int64(ref.IndexBytes/entryBytes)*int64(unsafe.Sizeof(chunk{})))
+			var held int64
+			if e.index, e.err = readIndex(c.ctx, c, ref); e.err == nil {
+				held = sliceBytes(e.index.chunks) + sliceBytes(e.index.compressed)
+			}
+			c.finish(e, held)
 		}
 	})
 	if err != nil {
@@ -85,25 +87,29 @@ func (c *Client) index(ctx context.Context, ref Ref) (*entry, error) {
 // A span is a range of an object's chunks: a reader needs those in [from, to), and those in
 // [behind, ahead) are likely to be needed soon.
 type span struct {
+	*index
+
 	ref                     Ref
-	chunks                  []chunk // of the whole object
 	behind, from, to, ahead int
 }
 
-// fetch returns the entries of the chunks that s needs. They may still be loading.
+// fetch returns the entries of the pages that s needs. They may still be loading.
 func (c *Client) fetch(ctx context.Context, s span) ([]*entry, error) {
+	// Widen s to whole pages. The functions below rely on that.
+	s.from, s.to = s.pageOf(s.from).from, s.pageOf(s.to-1).to
 	needed, hits := make([]*entry, 0, s.to-s.from), 0
 	for s.from < s.to {
-		bytes := s.chunks[s.to-1].end() - s.chunks[s.from].offset
-		entries, hit, err := c.obtain(ctx, cacheKey{s.ref, s.from}, bytes, func() ([]*entry, func()) { return c.beginChunks(s) })
+		bytes := s.chunks[s.to-1].end() - s.chunks[s.from].offset + s.pageOf(s.from).bufferBytes()
+		entries, hit, err := c.obtain(ctx, cacheKey{s.ref, s.from}, bytes, func() ([]*entry, func()) { return c.beginPages(s) })
 		if err != nil {
 			return nil, err
 		}
 		if hit {
 			hits++
 		}
-		entries = entries[:min(len(entries), s.to-s.from)]
-		needed, s.from = append(needed, entries...), s.from+len(entries)
+		for i := 0; i < len(entries) && s.from < s.to; i++ {
+			needed, s.from = append(needed, entries[i]), s.pageOf(s.from).to
+		}
 	}
 	c.count(func(s *Stats) {
 		s.CacheHits += uint64(hits)
@@ -122,12 +128,17 @@ func (c *Client) readAhead(s span) {
 	if c.cache.aheadBytes() < c.cache.window {
 		return // a short request would cost more than it saves
 	}
-	for s.from = s.to; s.from < s.ahead && s.chunks[s.from].end()-s.chunks[s.to].offset <= c.cache.window/2; s.from++ {
+	for s.from = s.to; s.from < s.ahead; {
+		next := s.pageOf(s.from).to
+		if s.chunks[next-1].end()-s.chunks[s.to].offset > c.cache.window/2 {
+			return
+		}
 		if c.cache.entries[cacheKey{s.ref, s.from}] != nil {
+			s.from = next
 			continue
 		}
 		if weight := c.weight(0); c.downloads.TryAcquire(weight) {
-			_, load := c.beginChunks(s)
+			_, load := c.beginPages(s)
 			c.start(weight, load)
 		}
 		return
@@ -138,53 +149,67 @@ func (c *Client) readAhead(s span) {
 // Shards are read only roughly in order, and a gap before s.from would take several short requests.
 func (c *Client) requestStart(s span, room int64) int {
 	first := s.from
-	for ; first > s.behind && c.cache.entries[cacheKey{s.ref, first - 1}] == nil; first-- {
-		if room -= int64(s.chunks[first-1].bytes) + entryOverhead; room < 0 {
+	for first > s.behind {
+		p := s.pageOf(first - 1)
+		if room -= int64(p.bytes) + entryOverhead; room < 0 || c.cache.entries[cacheKey{s.ref, p.from}] != nil {
 			break
 		}
+		first = p.from
 	}
 	return first
 }
 
-// beginChunks adds the entries for one request, which ends at the first chunk that is cached or
+// beginPages adds the entries for one request, which ends at the first page that is cached or
 // beyond the window. It returns those from s.from on. c.mu must be held.
-func (c *Client) beginChunks(s span) (_ []*entry, load func()) {
-	var entries []*entry
+func (c *Client) beginPages(s span) (_ []*entry, load func()) {
+	var (
+		entries     []*entry
+		behind      int // how many of them precede s.from
+		bufferBytes int64
+	)
 	room := c.cache.aheadBytes()
-	first := c.requestStart(s, room/2)
-	for i := first; i < s.ahead && c.cache.entries[cacheKey{s.ref, i}] == nil; i++ {
-		bytes, ahead := int64(s.chunks[i].bytes), i < s.from || i >= s.to
+	for i := c.requestStart(s, room/2); i < s.ahead && c.cache.entries[cacheKey{s.ref, i}] == nil; {
+		p, ahead := s.pageOf(i), i < s.from || i >= s.to
+		// The pages share one buffer for their compressed bytes. Each is charged what it adds to that.
+		bytes := int64(p.bytes) + max(0, p.bufferBytes()-bufferBytes)
 		if ahead {
 			if room -= bytes + entryOverhead; room < 0 && i > s.from {
 				break
 			}
 		}
+		if i < s.from {
+			behind++
+		}
 		entries = append(entries, c.cache.begin(cacheKey{s.ref, i}, bytes, ahead))
+		i, bufferBytes = p.to, max(bufferBytes, p.bufferBytes())
 	}
-	return entries[s.from-first:], func() { c.loadChunks(s.ref.Name, s.chunks[first:][:len(entries)], entries) }
+	return entries[behind:], func() { c.loadPages(s.ref.Name, s.index, entries) }
 }
 
-// loadChunks downloads adjacent chunks and publishes each as it arrives. Each has its own buffer, so
-// that evicting it frees memory. A corrupt chunk does not fail its neighbours.
-func (c *Client) loadChunks(name string, chunks []chunk, entries []*entry) {
-	d := download{store: c, name: name, offset: chunks[0].offset, end: chunks[len(chunks)-1].end()}
+// loadPages downloads adjacent pages and publishes each as it arrives. Each has its own memory, so
+// that evicting it frees that. A corrupt page does not fail its neighbours.
+func (c *Client) loadPages(name string, x *index, entries []*entry) {
+	first, last := x.pageOf(entries[0].key.part), x.pageOf(entries[len(entries)-1].key.part)
+	d := download{store: c, name: name, offset: first.offset, end: last.end()}
 	defer d.close()
 	var (
-		failed error
-		data   []byte
-		blocks int // in the previous chunk, as an estimate for the next
+		failed         error
+		stored, buffer []byte
+		blocks         int // in the previous page, as an estimate for the next
 	)
-	for i, e := range entries {
+	for _, e := range entries {
+		p := x.pageOf(e.key.part)
 		if failed == nil {
-			data = make([]byte, chunks[i].bytes)
-			failed = d.read(c.ctx, data)
+			e.page.blocks = make([]stream.Block, 0, blocks+blocks/8)
+			stored = e.page.prepare(p, &buffer)
+			failed = d.read(c.ctx, stored)
 		}
 		if e.err = failed; failed == nil {
-			if e.blocks, e.err = chunks[i].parse(make([]stream.Block, 0, blocks), data); e.err != nil {
-				e.err = corrupt(name, e.err)
+			if err := e.page.parse(x, p, stored); err != nil {
+				e.err = corrupt(name, err)
 			}
-			blocks = len(e.blocks)
+			blocks = len(e.page.blocks)
 		}
-		c.finish(e, int64(len(data))+int64(cap(e.blocks))*int64(unsafe.Sizeof(stream.Block{})))
+		c.finish(e, e.page.memoryBytes())
 	}
 }

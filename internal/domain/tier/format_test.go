@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/internal/domain/tier/tiertest"
+	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -57,8 +58,16 @@ func adding(blocks []storedBlock) func(*Writer) error {
 
 func uploaded(t testing.TB, blocks []storedBlock) (*tiertest.Store, Ref) {
 	t.Helper()
+	return uploadedWith(t, frames.None, blocks)
+}
+
+func uploadedWith(t testing.TB, codec frames.Codec, blocks []storedBlock) (*tiertest.Store, Ref) {
+	t.Helper()
 	store := &tiertest.Store{}
-	ref, err := Upload(t.Context(), store, objectName, adding(blocks))
+	ref, err := Upload(t.Context(), store, objectName, func(w *Writer) error {
+		w.Compress(codec)
+		return adding(blocks)(w)
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +97,16 @@ func TestGoldenObject(t *testing.T) {
 }
 
 func TestEveryFlippedBitAndTruncationIsNamed(t *testing.T) {
-	store, ref := uploaded(t, evenBlocks(2, 2, 3))
+	for _, codec := range codecs {
+		t.Run(codec.String(), func(t *testing.T) { flipAndTruncate(t, codec) })
+	}
+}
+
+func flipAndTruncate(t *testing.T, codec frames.Codec) {
+	store, ref := uploadedWith(t, codec, evenBlocks(2, 2, 20))
+	if pages := must(readIndex(t.Context(), store, ref)).compressed; (len(pages) == 0) != (codec == frames.None) {
+		t.Fatalf("%d compressed pages", len(pages))
+	}
 	intact := store.Get(objectName)
 	check := func(data []byte) {
 		store.Set(objectName, data)
@@ -142,6 +160,7 @@ func TestWriterRejects(t *testing.T) {
 		"another stream":        {stream.ShardID{Stream: 6, Index: 4}, newBlock(20, 1000, 1, 1)},
 		"an empty block":        {shardID(4), stream.Block{}},
 		"a decrypted block":     {shardID(3), decrypted},
+		"decrypted, compressed": {shardID(3), must(testKey.Open(inForm(newBlock(20, 1000, 1, 100), frames.Fast, true), shardID(0)))},
 	} {
 		w := NewWriter(io.Discard)
 		if err := w.Add(shardID(3), newBlock(10, 1000, 2, 1), 0); err != nil {
@@ -177,22 +196,31 @@ func TestUploadFailures(t *testing.T) {
 	}
 }
 
-// FuzzObject repairs the checksum of the index, so that mutations reach the checks behind it. Whatever
-// Scan accepts must be accepted by a Writer and be readable.
+// FuzzObject repairs checksums, so that mutations reach the checks behind them. An index may claim only
+// sizes that the object has or that MaxPageBytes allows. Whatever Scan accepts must be accepted by a
+// Writer and be readable.
 func FuzzObject(f *testing.F) {
-	for _, blocks := range [][]storedBlock{nil, evenBlocks(1, 1, 0), evenBlocks(3, 2, 2)} {
-		store, ref := uploaded(f, blocks)
-		f.Add(store.Get(objectName), ref.IndexBytes)
+	for _, blocks := range [][]storedBlock{
+		nil, evenBlocks(1, 1, 0), evenBlocks(3, 2, 2), evenBlocks(3, 1, sharedPageBytes/3), allInForm(evenBlocks(2, 2, 100), frames.Fast, false),
+	} {
+		for _, codec := range codecs {
+			if store, ref := uploadedWith(f, codec, blocks); ref.Bytes < 1<<10 {
+				f.Add(store.Get(objectName), ref.IndexBytes)
+			}
+		}
 	}
 	f.Fuzz(func(t *testing.T, data []byte, indexBytes uint32) {
 		data = bytes.Clone(data)
-		ref := Ref{Name: objectName, Bytes: int64(len(data)), IndexBytes: indexBytes}
-		if ref.validate() == nil {
-			ref.Sum = crc32.Checksum(data[ref.indexOffset():len(data)-sumBytes], castagnoli)
-			le.PutUint32(data[len(data)-sumBytes:], ref.Sum)
-		}
+		ref := repairSums(data, indexBytes)
 		store := &tiertest.Store{}
 		store.Set(objectName, data)
+		if x, err := readIndex(t.Context(), store, ref); err == nil {
+			for i := range x.chunks {
+				if p := x.pageOf(i); p.end() > ref.indexOffset() || p.bytes > max(p.storedBytes, MaxPageBytes) {
+					t.Fatalf("accepted the page %+v", p)
+				}
+			}
+		}
 		c, w := NewClient(store, 0), NewWriter(io.Discard)
 		defer c.Close()
 		err := Scan(t.Context(), store, ref, func(id stream.ShardID, b stream.Block, before uint64) error {

@@ -17,6 +17,7 @@ type Query struct {
 	FloorMs int64           // skip blocks that arrived before this time
 
 	// The read ends with the block that reaches one of these limits. Records before From do not count.
+	// MaxBytes counts the records' uncompressed size.
 	MaxRecords, MaxBytes int
 }
 
@@ -31,7 +32,7 @@ type Result struct {
 }
 
 // Read returns the first blocks that match q. It may stop short of q's limits: at a few MiB, or
-// before a chunk that cannot be read, whose error the next Read then returns.
+// before a page that cannot be read, whose error the next Read then returns.
 func (c *Client) Read(ctx context.Context, ref Ref, q Query) (Result, error) {
 	if c == nil {
 		return Result{}, errNoStore(ref.Name)
@@ -60,7 +61,7 @@ func (c *Client) read(ctx context.Context, ref Ref, q Query) (Result, error) {
 		return Result{}, nil
 	}
 	to := from + q.needed(x.chunks[from:end], c.cache.maxSpan())
-	s := span{ref: ref, chunks: x.chunks, from: from, to: to, behind: from, ahead: end}
+	s := span{ref: ref, index: x, from: from, to: to, behind: from, ahead: end}
 	switch {
 	case q.MaxRecords <= 1: // a seek
 		s.ahead = to
@@ -72,7 +73,11 @@ func (c *Client) read(ctx context.Context, ref Ref, q Query) (Result, error) {
 		return Result{}, err
 	}
 	res := Result{Before: x.chunks[from].before, More: to < end}
-	for i, e := range entries {
+	for i := from; i < to; i++ {
+		if len(entries) > 1 && entries[1].key.part == i {
+			entries = entries[1:]
+		}
+		e := entries[0]
 		if err := e.wait(ctx); err != nil {
 			if len(res.Blocks) == 0 {
 				return Result{}, err
@@ -80,10 +85,11 @@ func (c *Client) read(ctx context.Context, ref Ref, q Query) (Result, error) {
 			res.More = true
 			break
 		}
-		if i == 0 { // the other chunks have about as many blocks
-			res.Blocks = make([]stream.Block, 0, min(len(entries)*len(e.blocks), max(q.MaxRecords, 1)))
+		blocks := e.page.chunk(i - e.key.part)
+		if i == from { // the other chunks have about as many blocks
+			res.Blocks = make([]stream.Block, 0, min((to-from)*len(blocks), max(q.MaxRecords, 1)))
 		}
-		if q.collect(&res, e.blocks) {
+		if q.collect(&res, blocks) {
 			break
 		}
 	}
@@ -124,7 +130,7 @@ func (q *Query) needed(chunks []chunk, maxBytes int64) (n int) {
 		if chunks[n].end()-chunks[0].offset > maxBytes {
 			break
 		}
-		records, bytes = records+int64(chunks[n].records), bytes+int64(chunks[n].bytes)
+		records, bytes = records+int64(chunks[n].records), bytes+int64(chunks[n].bytes)+int64(chunks[n].growth)
 	}
 	return n
 }

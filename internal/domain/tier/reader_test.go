@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/tier/tiertest"
+	"github.com/runnel-io/runnel/internal/lib/frames"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -30,12 +32,15 @@ func readShard(ctx context.Context, c *Client, ref Ref, shard uint32, stepBytes 
 	}
 }
 
+// randomBlocks mixes all forms of blocks, in shards that share a page and in shards that have many.
 func randomBlocks(rng *rand.Rand) (all []storedBlock) {
 	for shard := uint32(1); shard < 12; shard += 1 + rng.Uint32N(2) {
 		next, ms, before := stream.Position(1), int64(0), rng.Uint64N(100)
+		sizeBits, sealedOfFour := []int{7, 11, 17}[rng.IntN(3)], rng.IntN(5)
 		for range 1 + rng.IntN(60) {
 			ms += rng.Int64N(3)
-			b := newBlock(next+stream.Position(rng.IntN(4)), ms, 1+rng.IntN(4), rng.IntN(1<<rng.IntN(17)))
+			b := newBlock(next+stream.Position(rng.IntN(4)), ms, 1+rng.IntN(4), rng.IntN(1<<rng.IntN(sizeBits)))
+			b = inForm(b, frames.Codec(rng.IntN(2)*rng.IntN(3)), rng.IntN(4) < sealedOfFour)
 			all = append(all, storedBlock{shard, b, before})
 			next, before = b.Last()+1, before+uint64(b.Header().Count)+rng.Uint64N(20)/19
 		}
@@ -44,10 +49,15 @@ func randomBlocks(rng *rand.Rand) (all []storedBlock) {
 }
 
 func TestReadsMatchAModel(t *testing.T) {
-	for seed, memory := range []int64{1 << 10, 256 << 10, 1 << 20, 0} {
+	for seed := range testenv.Size(24, 600) {
+		memory, codec := []int64{1 << 10, 256 << 10, 1 << 20, 0}[seed%4], codecs[seed%3]
 		all := randomBlocks(rand.New(rand.NewPCG(uint64(seed), 0)))
-		store, ref := uploaded(t, all)
-		copied, err := Upload(t.Context(), &tiertest.Store{}, objectName, func(w *Writer) error { return Scan(t.Context(), store, ref, w.Add) })
+		store, ref := uploadedWith(t, codec, all)
+		wantBlocks(t, store, ref, all)
+		copied, err := Upload(t.Context(), &tiertest.Store{}, objectName, func(w *Writer) error {
+			w.Compress(codec)
+			return Scan(t.Context(), store, ref, w.Add)
+		})
 		if err != nil || copied != ref {
 			t.Fatalf("the copy of %v is %v, %v", ref, copied, err)
 		}
@@ -86,9 +96,7 @@ func checkRead(t *testing.T, c *Client, ref Ref, all []storedBlock, q Query) {
 		if !bytes.Equal(b.Encoded(), want[i].block.Encoded()) || i > 0 && (records >= q.MaxRecords || size >= q.MaxBytes) {
 			t.Errorf("%+v: block %d is wrong or beyond the limits", q, i)
 		}
-		for range b.From(q.From) {
-			records++
-		}
+		records += int(b.Last() + 1 - max(b.Header().First, q.From))
 		size += int(b.Header().Bytes)
 	}
 }

@@ -2,7 +2,6 @@ package tier
 
 import (
 	"context"
-	"slices"
 
 	"github.com/runnel-io/runnel/stream"
 )
@@ -20,9 +19,7 @@ func Check(ctx context.Context, store Source, ref Ref) error {
 }
 
 // Scan calls each for every block of an object, in the order of shards and positions. A block has been
-// verified, and is valid only during the call. Scan holds one chunk at a time and uses no cache.
-//
-// With a Writer's Add as each, Scan makes an exact copy.
+// verified, and is valid only during the call. Scan holds one page at a time and uses no cache.
 func Scan(ctx context.Context, store Source, ref Ref, each func(id stream.ShardID, b stream.Block, before uint64) error) error {
 	x, err := readIndex(ctx, store, ref)
 	if err != nil {
@@ -31,18 +28,22 @@ func Scan(ctx context.Context, store Source, ref Ref, each func(id stream.ShardI
 	d := download{store: store, name: ref.Name, end: ref.indexOffset()}
 	defer d.close()
 	var (
-		data   []byte
-		blocks []stream.Block
+		loaded contents
+		buffer []byte
+		p      page
 	)
-	for _, c := range x.chunks {
-		data = slices.Grow(data[:0], int(c.bytes))[:c.bytes]
-		if err := d.read(ctx, data); err != nil {
-			return err
+	for i, c := range x.chunks {
+		if i == p.to {
+			p = x.pageOf(i)
+			stored := loaded.prepare(p, &buffer)
+			if err := d.read(ctx, stored); err != nil {
+				return err
+			}
+			if err := loaded.parse(x, p, stored); err != nil {
+				return corrupt(ref.Name, err)
+			}
 		}
-		if blocks, err = c.parse(blocks[:0], data); err != nil {
-			return corrupt(ref.Name, err)
-		}
-		for _, b := range blocks {
+		for _, b := range loaded.chunk(i - p.from) {
 			if err := each(stream.ShardID{Stream: x.stream, Index: c.shard}, b, c.before); err != nil {
 				return err
 			}

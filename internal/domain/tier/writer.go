@@ -9,7 +9,7 @@ import (
 )
 
 // Upload stores the blocks that fill adds as one object, reads the object back and verifies it. Blocks
-// are streamed, so memory holds only the index and the store's upload buffer.
+// are streamed, so memory holds only the index, one page and the store's upload buffer.
 //
 // The name must never have been used for other contents. After an error the object may exist, and
 // the caller must eventually remove it. An error of fill's own is returned unchanged.
@@ -40,12 +40,16 @@ func Upload(ctx context.Context, store Store, name string, fill func(*Writer) er
 	return ref, nil
 }
 
-// Writer encodes one object. The same blocks always give the same bytes.
+// Writer encodes one object. Its bytes depend on the codec and on the codec's library, so a second
+// upload of the same blocks needs a name and a Ref of its own.
 type Writer struct {
+	compressor
+
 	out     io.Writer
 	outErr  error
 	written int64
 	index   index
+	flushed int // the chunks before this one have nothing pending
 	length  [lengthBytes]byte
 }
 
@@ -76,17 +80,16 @@ func (w *Writer) Add(id stream.ShardID, b stream.Block, before uint64) error {
 			return fmt.Errorf("tier: an object cannot have more than %d chunks", maxChunks)
 		}
 		w.index.stream = id.Stream
-		w.index.chunks = append(w.index.chunks, chunk{shard: id.Index, before: before, offset: w.written})
+		w.index.chunks = append(w.index.chunks, chunk{shard: id.Index, before: before, offset: last.end()})
 	}
 	w.index.chunks[len(w.index.chunks)-1].add(b)
-	le.PutUint32(w.length[:], uint32(len(b.Encoded())))
-	w.write(w.length[:])
-	w.write(b.Encoded())
+	w.store(b)
 	return w.outErr
 }
 
 // Finish writes the index, and returns the Ref of the object if it is stored under name.
 func (w *Writer) Finish(name string) (Ref, error) {
+	w.flush(len(w.index.chunks))
 	b := w.index.encode()
 	w.write(b)
 	return Ref{Name: name, Bytes: w.written, IndexBytes: uint32(len(b)), Sum: le.Uint32(b[len(b)-sumBytes:])}, w.outErr
