@@ -23,7 +23,7 @@ type benthos struct {
 	dir   string
 }
 
-func (b *benthos) setup() string {
+func (b *benthos) setup(variant) string {
 	return fmt.Sprintf("4.60.0, http_server, buffer in memory, batches of %d MiB or %v, gzip", fileMiB, fileAge)
 }
 

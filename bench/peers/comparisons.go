@@ -1,28 +1,38 @@
 package main
 
 import (
+	"cmp"
 	"path/filepath"
-	"time"
+	"slices"
 )
 
 // contender is a system under the name that it has in tables, with what it is loaded with.
 type contender struct {
-	name     string
-	system   system
-	loads    []load
-	compiles time.Duration // how long it has to run more than others until it is as fast as it gets
+	name    string
+	system  system
+	variant variant
+	loads   []load
+	more    []load // left out by -quick; choose adds them to loads
+}
+
+func (c contender) runsAny(loads ...load) bool {
+	return slices.ContainsFunc(loads, func(l load) bool { return slices.Contains(c.loads, l) })
 }
 
 const (
-	runnelThree = "Runnel, 3 nodes"
-	runnelOnce  = "Runnel, 3 nodes, producer" // each record once, as Kafka's idempotent producer
-	runnelOne   = "Runnel, 1 node"
-	bareLoop    = "bare loop, 3 files" // no contender: it follows Runnel and writes entries as large
-	jetStreams  = "JetStream, 3 nodes"
-	jetKeeping  = "JetStream, limits retention"
-	kafkas      = "Kafka, 3 brokers"
-	kinesalites = "kinesalite"
-	connect     = "Benthos"
+	runnelThree  = "Runnel, 3 nodes"
+	runnelOnce   = "Runnel, 3 nodes, producer" // each record once, as Kafka's idempotent producer
+	runnelStrict = "Runnel, 3 nodes, strict auth"
+	runnelOne    = "Runnel, 1 node"
+	runnelPolled = "Runnel, 1 node, polling"
+	bareLoop     = "bare loop, 3 files" // no contender: it follows Runnel and writes entries as large
+	kafkaDefault = "Kafka, defaults"
+	kafkaSyncing = "Kafka, fsync"
+	jetDefault   = "JetStream, defaults"
+	jetSyncing   = "JetStream, fsync"
+	jetKeeping   = "JetStream, fsync, limits retention"
+	kinesalites  = "kinesalite"
+	connect      = "Benthos"
 )
 
 var (
@@ -31,8 +41,24 @@ var (
 	batchJSON  = load{name: "batch-json", what: "JSON events through each system's batch API, 16 callers", callers: 16, batch: 500, events: true}
 	large      = load{name: "large", what: "single puts of 64 KiB, 64 callers", callers: 64, batch: 1, size: 64 << 10}
 	putRecords = load{
-		name: "put-records", what: "PutRecords of 500 records of 1 KiB, 8 callers, AWS protocol",
-		callers: 8, batch: 500, size: 1 << 10, aws: true,
+		name: "put-records", what: "PutRecords of 500 records of 1 KiB, 16 callers, AWS protocol",
+		callers: 16, batch: 500, size: 1 << 10, aws: true,
+	}
+	putRecordsJSON = load{
+		name: "put-records-json", what: "PutRecords of 500 JSON events, 16 callers, AWS protocol",
+		callers: 16, batch: 500, events: true, aws: true,
+	}
+	fanOut = load{
+		name: "fanout", what: "new JSON events delivered to 20 subscribers of 8 shards, 8 partitions or one stream; puts of 100, 32 callers",
+		callers: 32, batch: 100, events: true, partitions: shards, subscribers: 20,
+	}
+	fanOutLatency = load{
+		name: "fanout-latency", what: "from a scheduled put to 20 subscribers, at half the fanout rate of the faster peer, or of Runnel if that is lower",
+		callers: 32, batch: 100, events: true, partitions: shards, subscribers: 20, paced: true,
+	}
+	fanOutLight = load{
+		name: "fanout-light", what: "from a scheduled put to 20 subscribers, at half the fanout rate of the slowest system",
+		callers: 32, batch: 100, events: true, partitions: shards, subscribers: 20, paced: true, light: true,
 	}
 	toFiles = load{
 		name: "files", what: "delivery of JSON events to gzip files, batches of 500, 8 callers",
@@ -71,23 +97,50 @@ var (
 		name: "queue-latency", what: "from a scheduled put to a waiting receiver at half load, 1 KiB records, batches of 10, 32 receivers",
 		callers: 32, batch: 10, size: 1 << 10, receivers: 32, receiveBatch: 10, paced: true,
 	}
-	getRecords = load{name: "get-records", what: "GetRecords from the start, a reader on each of 8 shards, AWS protocol", size: 1 << 10}
+	getRecords = load{name: "get-records", what: "GetRecords from the start, a reader on each of 8 shards, AWS protocol", size: 1 << 10, aws: true}
 
-	replicated = []load{single, batch, large} // and synced
-	tabled     = append(replicated[:3:3], batchJSON, replay, replayWide, replayJSON, replayWideJSON, queue10, queue100, queueLatency, putRecords, getRecords, toFiles, rows)
+	besideBareLoop = []load{single, batch, large}
 )
 
-// contenders are in the order in which they run. program is Runnel's; the others are
-// below dir, where install.sh has put them. JetStream is given many records in the way of nats.
+// suites holds all loads in the order in which they run. A suite finishes all its rounds before the next one
+// starts, so loads that are compared with each other share a suite. Kafka's suites are adjacent, so that it starts once.
+var suites = [][]load{
+	{batchJSON, putRecordsJSON, batch, putRecords, getRecords},
+	{single, large},
+	{fanOut, fanOutLatency, fanOutLight},
+	{replayJSON, replayWideJSON, replay, replayWide},
+	{queue10, queue100, queueLatency},
+	{toFiles, rows},
+}
+
+// contenders returns the systems in the order of the tables. program is Runnel's; the others are
+// below dir, where install.sh has put them. If nats is set, JetStream gets its batches in that way.
 func contenders(program, dir string, nats natsWay) []contender {
+	var (
+		three    = &runnel{program: program, nodes: replicas}
+		strict   = &runnel{program: program, nodes: replicas, strict: true}
+		one      = &runnel{program: program, nodes: 1}
+		brokers  = &kafka{jars: filepath.Join(dir, "kafka"), partitions: replicas}
+		jet      = &jetStream{program: filepath.Join(dir, "nats-server"), way: cmp.Or(nats, atomically)}
+		jetSync  = &jetStream{program: jet.program, way: cmp.Or(nats, atomically), syncs: true}
+		emulator = &kinesalite{script: filepath.Join(dir, "npm", "node_modules", "kinesalite", "cli.js")}
+
+		live          = []load{batchJSON, batch, single, fanOut, fanOutLatency, fanOutLight}
+		liveAndReplay = append(slices.Clone(live), replayJSON)
+		replays       = []load{replayJSON, replayWideJSON, replay, replayWide}
+	)
 	return []contender{
-		{runnelThree, &runnel{program: program, nodes: replicas}, append(replicated[:3:3], putRecords, batchJSON, replay, replayWide, replayJSON, replayWideJSON, queue10, queue100, queueLatency), 0},
-		{runnelOnce, &runnel{program: program, nodes: replicas, produces: true}, []load{batch}, 0},
-		{jetStreams, &jetStream{program: filepath.Join(dir, "nats-server"), way: nats}, append(replicated[:3:3], batchJSON, replay, replayJSON, queue10, queue100), 0},
-		{jetKeeping, &jetStream{program: filepath.Join(dir, "nats-server"), way: nats, keeps: true}, []load{queue10, queue100}, 0},
-		{kafkas, &kafka{jars: filepath.Join(dir, "kafka"), partitions: replicas}, append(replicated[:3:3], batchJSON, replay, replayWide, replayJSON, replayWideJSON), 10 * time.Second},
-		{runnelOne, &runnel{program: program, nodes: 1}, []load{putRecords, toFiles, rows}, 0},
-		{connect, &benthos{program: filepath.Join(dir, "benthos")}, []load{toFiles}, 0},
-		{kinesalites, &kinesalite{script: filepath.Join(dir, "npm", "node_modules", "kinesalite", "cli.js")}, []load{putRecords}, 5 * time.Second},
+		{name: runnelThree, system: three, loads: liveAndReplay, more: []load{large, replayWideJSON, replay, replayWide, queue10, queue100, queueLatency}},
+		{name: runnelOnce, system: three, variant: variant{produces: true}, more: []load{batchJSON, batch}},
+		{name: runnelStrict, system: strict, loads: []load{putRecordsJSON, putRecords}},
+		{name: kafkaDefault, system: brokers, loads: liveAndReplay, more: []load{large, replayWideJSON, replay, replayWide}},
+		{name: jetDefault, system: jet, loads: live, more: []load{large, replayJSON, replay}},
+		{name: kafkaSyncing, system: brokers, variant: variant{flushes: true}, loads: []load{batchJSON}, more: besideBareLoop},
+		{name: jetSyncing, system: jetSync, loads: []load{batchJSON}, more: []load{batch, single, large, queue10, queue100}},
+		{name: jetKeeping, system: jetSync, variant: variant{keeps: true}, more: []load{queue10, queue100}},
+		{name: runnelOne, system: one, loads: append(slices.Clone(replays), toFiles), more: []load{putRecords, rows}},
+		{name: runnelPolled, system: one, variant: variant{polls: true}, more: replays},
+		{name: connect, system: &benthos{program: filepath.Join(dir, "benthos")}, loads: []load{toFiles}},
+		{name: kinesalites, system: emulator, more: []load{putRecords}},
 	}
 }

@@ -1,15 +1,26 @@
-// Command peers measures Runnel beside other systems, in one run on one machine: three-node
-// JetStream and Kafka that sync every batch, kinesalite through the AWS protocol, and Benthos for
-// delivery to files. In each round, all systems take turns with the same payloads and callers;
-// what was acknowledged is read back and compared.
-// The replay loads time that read, from a cold page cache. The queue loads time receiving and
-// acknowledging, with every acknowledgement confirmed.
+// Command peers measures Runnel beside other systems, in one run on one machine: three nodes of Kafka and
+// of JetStream, kinesalite through the AWS protocol, and Benthos for delivery to files. Kafka and JetStream run
+// at their defaults, where they acknowledge a write before it is on disk, and also with an fsync for every
+// write. Runnel always syncs.
 //
-// It has a module of its own, so that the product depends on none of them. install.sh
-// fetches their servers, `make bench-peers` runs all of it. Ratios are what counts:
-// rates follow the machine.
+// In each round, the systems take turns with the same payloads, keys and callers. Each is first warmed up until
+// its rate stops rising. What was acknowledged is read back and compared.
 //
-// comparisons.go lists the loads and the systems. Add a load to tabled and to the contenders that run it.
+//   - The replay loads time that read, from a cold page cache.
+//   - The fan-out loads time the delivery of new records to 20 subscribers, and check each subscriber's records.
+//     Their latency is measured at the same rate for all systems; see halfLoad.
+//   - The queue loads time receiving and acknowledging, with every acknowledgement confirmed.
+//   - The PutRecords loads run on a cluster with --auth strict, after each node has rejected a wrong secret key.
+//
+// To see where Runnel spends its CPU time:
+//
+//	bin/peers/peers -only batch-json -systems "Runnel, 3 nodes" -rounds 1 -profiles bin/profiles
+//	go tool pprof -top bin/profiles/batch-json/runnel-3-nodes/node*.pprof
+//
+// The command has its own module, so that the product depends on none of the peers. install.sh fetches their
+// servers, and `make bench-peers` runs everything. Compare ratios, because rates depend on the machine.
+//
+// comparisons.go lists the loads and the systems. Add a load to suites and to the contenders that run it.
 // Add a system, or other settings of one, as a row of contenders. A new system implements the interfaces
 // of system.go with bench/internal/harness.
 package main

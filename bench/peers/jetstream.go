@@ -20,22 +20,28 @@ const (
 	natsVersion = "2.15.2"
 )
 
-// jetStream is a cluster of three NATS servers that sync whatever they store.
+// jetStream is a cluster of three NATS servers.
 type jetStream struct {
 	program string
 	way     natsWay // of putting many records
-	keeps   bool    // a queue keeps acknowledged messages, as Runnel does, and saves the cost of deleting them
+	syncs   bool    // every write; by default the servers sync every two minutes
 
 	urls map[string]string // by the server's name
 }
 
-func (j *jetStream) setup() string {
-	return fmt.Sprintf("nats-server %s, sync_interval: always, 3 file replicas of one stream, callers connected to its leader; batch mode: %s", natsVersion, j.way)
+func (j *jetStream) setup(variant) string {
+	syncing := "default sync_interval"
+	if j.syncs {
+		syncing = natsSyncAlways
+	}
+	return fmt.Sprintf("nats-server %s, %s, 3 file replicas of one stream, callers connected to its leader; batch mode: %s", natsVersion, syncing, j.way)
 }
+
+const natsSyncAlways = "sync_interval: always"
 
 const natsConfig = `server_name: n%d
 listen: %q
-jetstream { store_dir: data, sync_interval: always }
+jetstream { %s }
 cluster { name: peers, listen: %q, routes: [%s] }
 `
 
@@ -48,10 +54,14 @@ func (j *jetStream) start(ctx context.Context, dir string) (harness.Servers, err
 	for _, addr := range addrs[replicas:] {
 		routes = append(routes, fmt.Sprintf("%q", "nats://"+addr))
 	}
+	storage := "store_dir: data"
+	if j.syncs {
+		storage += ", " + natsSyncAlways
+	}
 	j.urls = map[string]string{}
 	var servers []harness.Command
 	for i := range replicas {
-		config := fmt.Sprintf(natsConfig, i, addrs[i], addrs[replicas+i], strings.Join(routes, ", "))
+		config := fmt.Sprintf(natsConfig, i, addrs[i], storage, addrs[replicas+i], strings.Join(routes, ", "))
 		servers = append(servers, harness.Command{
 			Program: j.program, Args: []string{"-c", "nats.conf"}, Dir: filepath.Join(dir, fmt.Sprint(i)), Files: map[string]string{"nats.conf": config},
 		})
@@ -69,14 +79,17 @@ func (j *jetStream) ready(ctx context.Context) error {
 	return t.drop(ctx)
 }
 
-// open makes one stream for puts: three or eight, with a leader on each server, take more
+// open makes one stream for puts and fan-out: three or eight, with a leader on each server, take more
 // processor time for the same records. A replay gets a stream for each partition.
 func (j *jetStream) open(ctx context.Context, name string, l load) (topic, error) {
 	if l.queues() {
 		return j.openQueue(ctx, name, l)
 	}
+	if !l.replays() {
+		return j.openStream(ctx, name, l)
+	}
 	var streams partitioned
-	for i := range max(l.partitions, 1) {
+	for i := range l.partitions {
 		s, err := j.openStream(ctx, fmt.Sprint(name, "-", i), l)
 		if err != nil {
 			return nil, errors.Join(err, streams.drop(ctx))
@@ -97,7 +110,7 @@ func (j *jetStream) openStream(ctx context.Context, name string, l load) (*natsT
 	}
 	defer conn.Close()
 	retention := jetstream.LimitsPolicy
-	if l.queues() && !j.keeps {
+	if l.queues() && !l.keeps {
 		retention = jetstream.WorkQueuePolicy
 	}
 	made, err := js.CreateStream(ctx, jetstream.StreamConfig{
@@ -139,44 +152,4 @@ type natsTopic struct {
 func (t *natsTopic) drop(ctx context.Context) error {
 	defer t.conn.Close()
 	return t.leader.DeleteStream(ctx, t.name)
-}
-
-// natsPrefetch is how many bytes a consumer asks for ahead, as many as a subscriber of Runnel.
-const natsPrefetch = 4 << 20
-
-// readAll uses the cheapest kind of consumer: in memory, unreplicated, without acknowledgements,
-// and read at the server that runs it.
-func (t *natsTopic) readAll(ctx context.Context) (read harness.Tally, err error) {
-	made, err := t.leader.Stream(ctx, t.name)
-	if err != nil {
-		return read, err
-	}
-	c, err := made.CreateConsumer(ctx, jetstream.ConsumerConfig{
-		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: time.Minute,
-	})
-	if err != nil {
-		return read, err
-	}
-	conn, local, err := connectNATS(t.urls[c.CachedInfo().Cluster.Leader])
-	if err != nil {
-		return read, err
-	}
-	defer conn.Close()
-	if c, err = local.Consumer(ctx, t.name, c.CachedInfo().Name); err != nil {
-		return read, err
-	}
-	state := made.CachedInfo().State
-	messages, err := c.Messages(jetstream.PullMaxMessages(max(1, natsPrefetch*state.Msgs/max(state.Bytes, 1))))
-	if err != nil {
-		return read, err
-	}
-	defer messages.Stop()
-	for range state.Msgs {
-		m, err := messages.Next(jetstream.NextContext(ctx))
-		if err != nil {
-			return read, err
-		}
-		read.Count(m.Data())
-	}
-	return read, nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,21 +17,31 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/freeport"
 )
 
-// kafka is a cluster of three brokers that are controllers too, and flush every batch.
+// kafka is a cluster of three brokers that are controllers too. Syncing is a setting of a topic.
 type kafka struct {
 	jars       string // directory
 	partitions int
 
-	seeds []string
+	seeds   []string
+	servers harness.Servers
 }
 
-func (k *kafka) setup() string {
+func (k *kafka) setup(v variant) string {
 	version := "unknown version"
 	if found, _ := filepath.Glob(filepath.Join(k.jars, "kafka-server-4*.jar")); len(found) == 1 {
 		version = strings.TrimSuffix(strings.TrimPrefix(filepath.Base(found[0]), "kafka-server-"), ".jar")
 	}
-	return fmt.Sprintf("Apache Kafka %s, 3 replicas of %d partitions, log.flush.interval.messages=1, min.insync.replicas=2; franz-go, idempotent, acks=all", version, k.partitions)
+	syncing := "no fsync before acknowledging"
+	if v.flushes {
+		syncing = "flush.messages=1"
+	}
+	return fmt.Sprintf("Apache Kafka %s, 3 brokers, 3 replicas, %d partitions for puts, min.insync.replicas=2, %s; "+
+		"franz-go's defaults (idempotent, acks=all, Snappy, 10 ms linger), but no compression of random data and no linger for single puts",
+		version, k.partitions, syncing)
 }
+
+// minWarmUp is long because three JVMs that share two cores run at half speed after 10 s.
+func (k *kafka) minWarmUp() (first, later time.Duration) { return 25 * time.Second, 10 * time.Second }
 
 const kafkaConfig = `process.roles=broker,controller
 node.id=%d
@@ -39,9 +50,9 @@ advertised.listeners=PLAINTEXT://%[2]s
 controller.listener.names=CONTROLLER
 controller.quorum.voters=%[4]s
 log.dirs=data
-log.flush.interval.messages=1
 min.insync.replicas=2
-log.segment.delete.delay.ms=0
+log.segment.delete.delay.ms=200
+log.initial.task.delay.ms=1000
 offsets.topic.replication.factor=3
 `
 
@@ -78,7 +89,8 @@ func (k *kafka) start(ctx context.Context, dir string) (harness.Servers, error) 
 		java.Args = class("kafka.Kafka", "kafka.properties")
 		brokers = append(brokers, java)
 	}
-	return harness.Start(ctx, k.ready, brokers...)
+	k.servers, err = harness.Start(ctx, k.ready, brokers...)
+	return k.servers, err
 }
 
 func (k *kafka) ready(ctx context.Context) error {
@@ -109,14 +121,19 @@ func (k *kafka) open(ctx context.Context, name string, l load) (topic, error) {
 		return nil, err
 	}
 	var config map[string]*string
-	if l.replays() { // the puts are not measured, and a sync for each partition would take minutes
-		config = map[string]*string{"flush.messages": kadm.StringPtr("1000000000")}
+	if l.flushes {
+		config = map[string]*string{"flush.messages": kadm.StringPtr("1")}
 	}
 	if _, err := kadm.NewClient(c).CreateTopic(ctx, int32(cmp.Or(l.partitions, k.partitions)), replicas, config, name); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("create %s: %w", name, err)
 	}
-	return &kafkaTopic{client: c, seeds: k.seeds, name: name, waits: l.waits()}, nil
+	// A client that finds a partition without a leader may wait for seconds before it asks again.
+	t := &kafkaTopic{client: c, seeds: k.seeds, name: name, waits: l.waits()}
+	if err := k.servers.Await(ctx, time.Minute, t.ready); err != nil {
+		return nil, errors.Join(err, t.drop(ctx))
+	}
+	return t, nil
 }
 
 // kafkaTopic is also the writer of all callers, as one client is meant to be.
@@ -126,6 +143,17 @@ type kafkaTopic struct {
 	name   string
 	waits  bool
 	failed firstError
+}
+
+// ready returns nil if every partition has a leader. It uses a new client, which has cached no metadata.
+func (t *kafkaTopic) ready(ctx context.Context) error {
+	c, err := kgo.NewClient(kgo.SeedBrokers(t.seeds...))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	ends, err := kadm.NewClient(c).ListEndOffsets(ctx, t.name)
+	return errors.Join(err, ends.Error())
 }
 
 func (t *kafkaTopic) Writer(context.Context, int) (harness.Writer, error) { return t, nil }
@@ -166,17 +194,28 @@ func (t *kafkaTopic) readAll(ctx context.Context) (read harness.Tally, err error
 	}
 	var want int64
 	ends.Each(func(o kadm.ListedOffset) { want += o.Offset })
-	c, err := kgo.NewClient(kgo.SeedBrokers(t.seeds...), kgo.ConsumeTopics(t.name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	s, err := t.subscribe(ctx)
 	if err != nil {
 		return read, err
 	}
-	defer c.Close()
-	for read.Records < want {
-		fetched := c.PollFetches(ctx)
-		if err := errors.Join(fetched.Err(), ctx.Err()); err != nil {
-			return read, err
-		}
-		fetched.EachRecord(func(r *kgo.Record) { read.Count(r.Value) })
-	}
-	return read, nil
+	return readRecords(ctx, s, want)
+}
+
+// subscribe returns the cheapest kind of consumer: it joins no group and commits no offsets.
+func (t *kafkaTopic) subscribe(context.Context) (harness.Subscriber, error) {
+	c, err := kgo.NewClient(kgo.SeedBrokers(t.seeds...), kgo.ConsumeTopics(t.name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	return kafkaConsumer{c}, err
+}
+
+type kafkaConsumer struct{ client *kgo.Client }
+
+func (c kafkaConsumer) Next(ctx context.Context, take func([]byte)) error {
+	fetched := c.client.PollFetches(ctx)
+	fetched.EachRecord(func(r *kgo.Record) { take(r.Value) })
+	return fetched.Err()
+}
+
+func (c kafkaConsumer) Close() error {
+	c.client.Close()
+	return nil
 }

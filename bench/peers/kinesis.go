@@ -3,8 +3,10 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/runnel-io/runnel/bench/internal/harness"
@@ -21,7 +23,9 @@ type kinesalite struct {
 	addr   string
 }
 
-func (k *kinesalite) setup() string { return "kinesalite 3.3.3, in memory" }
+func (k *kinesalite) setup(variant) string { return "kinesalite 3.3.3, in memory" }
+
+func (k *kinesalite) minWarmUp() (first, later time.Duration) { return 8 * time.Second, 0 }
 
 func (k *kinesalite) start(ctx context.Context, dir string) (harness.Servers, error) {
 	script, err := filepath.Abs(k.script)
@@ -37,7 +41,7 @@ func (k *kinesalite) start(ctx context.Context, dir string) (harness.Servers, er
 }
 
 func (k *kinesalite) ready(ctx context.Context) error {
-	return withService(k.addr, func(c *overaws.Service) error {
+	return withService(endpoint{addr: k.addr}, func(c *overaws.Service) error {
 		if _, err := c.Shards(ctx, "none"); stream.CodeOf(err) != stream.CodeNotFound {
 			return err
 		}
@@ -46,18 +50,35 @@ func (k *kinesalite) ready(ctx context.Context) error {
 }
 
 func (k *kinesalite) open(ctx context.Context, name string, _ load) (topic, error) {
-	return openKinesis(ctx, []string{k.addr}, name)
+	return openKinesis(ctx, []endpoint{{addr: k.addr}}, name)
+}
+
+// endpoint is a server of the AWS protocol, and the key to sign with. Without a key, a dummy is used.
+type endpoint struct{ addr, keyID, secret string }
+
+// checkVerifies returns an error unless the server accepts the signature of a PutRecords call, and rejects one
+// that was made with another secret. The calls name a stream that does not exist.
+func (e endpoint) checkVerifies(ctx context.Context) error {
+	put := func(c *overaws.Service) error { return kinesisWriter{c, "none"}.Put(ctx, harness.Random(8).Take(2)) }
+	if err := withService(e, put); stream.CodeOf(err) != stream.CodeNotFound {
+		return errors.Join(fmt.Errorf("%s did not answer a correctly signed put with ResourceNotFoundException", e.addr), err)
+	}
+	e.secret += "-wrong"
+	if err := withService(e, put); err == nil || !strings.Contains(err.Error(), "InvalidSignatureException") {
+		return errors.Join(fmt.Errorf("%s did not reject the signature of a wrong secret key", e.addr), err)
+	}
+	return nil
 }
 
 // service is the client of runnel bench: an SDK takes more of the cores to read an answer than
 // Runnel to write it, and would be what is measured.
-func service(addr string) (*overaws.Service, error) {
-	return overaws.New(overaws.Config{Endpoint: "http://" + addr, Encoding: "json"})
+func service(e endpoint) (*overaws.Service, error) {
+	return overaws.New(overaws.Config{Endpoint: "http://" + e.addr, Encoding: "json", AccessKeyID: e.keyID, SecretAccessKey: e.secret})
 }
 
 // withService has connections of its own for do: Node.js closes those that rest.
-func withService(addr string, do func(*overaws.Service) error) error {
-	c, err := service(addr)
+func withService(e endpoint, do func(*overaws.Service) error) error {
+	c, err := service(e)
 	if err != nil {
 		return err
 	}
@@ -66,18 +87,18 @@ func withService(addr string, do func(*overaws.Service) error) error {
 
 // kinesisStream is a stream that is used through the AWS protocol.
 type kinesisStream struct {
-	addrs []string // one for each node
-	name  string
+	endpoints []endpoint // one for each node
+	name      string
 }
 
-func openKinesis(ctx context.Context, addrs []string, name string) (topic, error) {
+func openKinesis(ctx context.Context, endpoints []endpoint, name string) (topic, error) {
 	ctx, cancel := context.WithTimeout(ctx, 90*time.Second)
 	defer cancel()
-	return &kinesisStream{addrs, name}, withService(addrs[0], func(c *overaws.Service) error { return c.Create(ctx, name, shards) })
+	return &kinesisStream{endpoints, name}, withService(endpoints[0], func(c *overaws.Service) error { return c.Create(ctx, name, shards) })
 }
 
 func (s *kinesisStream) Writer(_ context.Context, caller int) (harness.Writer, error) {
-	c, err := service(s.addrs[caller%len(s.addrs)])
+	c, err := service(s.endpoints[caller%len(s.endpoints)])
 	return kinesisWriter{c, s.name}, err
 }
 
@@ -99,12 +120,12 @@ func (w kinesisWriter) Put(ctx context.Context, records []client.Record) error {
 func (w kinesisWriter) Flush(context.Context) error { return w.service.Close() }
 
 func (s *kinesisStream) drop(ctx context.Context) error {
-	return withService(s.addrs[0], func(c *overaws.Service) error { return c.Delete(ctx, s.name) })
+	return withService(s.endpoints[0], func(c *overaws.Service) error { return c.Delete(ctx, s.name) })
 }
 
 func (s *kinesisStream) readAll(ctx context.Context) (all harness.Tally, err error) {
 	var ids []string
-	err = withService(s.addrs[0], func(c *overaws.Service) (err error) {
+	err = withService(s.endpoints[0], func(c *overaws.Service) (err error) {
 		ids, err = c.Shards(ctx, s.name)
 		return err
 	})
@@ -112,7 +133,7 @@ func (s *kinesisStream) readAll(ctx context.Context) (all harness.Tally, err err
 		return all, err
 	}
 	return harness.Concurrently(ctx, len(ids), func(ctx context.Context, i int) (read harness.Tally, err error) {
-		err = withService(s.addrs[i%len(s.addrs)], func(c *overaws.Service) error { return s.readShard(ctx, c, ids[i], &read) })
+		err = withService(s.endpoints[i%len(s.endpoints)], func(c *overaws.Service) error { return s.readShard(ctx, c, ids[i], &read) })
 		return read, err
 	})
 }

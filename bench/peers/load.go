@@ -16,14 +16,21 @@ type load struct {
 	events     bool // the records are JSON events instead
 	aws        bool // Runnel is spoken to as the emulators are
 	files      bool // it counts when it is in files
-	partitions int  // set for a replay, which measures reading; for puts each system has the number that suits it
+	partitions int  // set for replay and fan-out; for puts each system has the number that suits it
 
-	receivers    int  // set for a work queue
-	receiveBatch int  // the most records in one receive, and in its acknowledgement
-	paced        bool // measures the queue's latency at half load, instead of draining a backlog
+	receivers    int // set for a work queue
+	receiveBatch int // the most records in one receive, and in its acknowledgement
+
+	subscribers int  // set for fan-out
+	paced       bool // measures the latency of a queue or of fan-out at half load, instead of the throughput
+	light       bool // half load is that of the slowest system
+
+	variant // of the contender whose turn it is
 }
 
-func (l load) replays() bool { return l.partitions > 0 }
+func (l load) replays() bool { return l.partitions > 0 && !l.fansOut() }
+
+func (l load) fansOut() bool { return l.subscribers > 0 }
 
 func (l load) queues() bool { return l.receivers > 0 }
 

@@ -24,37 +24,87 @@ type options struct {
 	quick              bool
 	warm, length       time.Duration
 	results, markdown  string
-	nats               string
+	nats, profiles     string
+	warmMax            time.Duration
+	fanOutRate         uint
 }
 
 // quickDefaults are the flags that -quick stands for.
-var quickDefaults = []string{
-	"-only=single,batch,large,replay", "-systems=" + runnelThree + ";" + jetStreams + ";" + kafkas,
-	"-rounds=3", "-warm=1s", "-length=3s", "-fill=300",
-}
+var quickDefaults = []string{"-rounds=3", "-warm=1s", "-length=4s", "-fill=700"}
 
 func parseOptions(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
 	flags.StringVar(&o.runnel, "runnel", "bin/runnel", "`PATH` of the runnel binary to measure")
 	flags.StringVar(&o.peers, "peers", "bin/peers", "`DIR` where install.sh installed the other systems")
 	flags.StringVar(&o.dir, "dir", "bin", "`DIR` for temporary data, on the disk to measure")
-	flags.StringVar(&o.loads, "only", "", "comma-separated `LOADS` to run (default all): single, batch, large, replay, replay-1000, queue-10, queue-100, queue-latency, put-records (includes get-records), files, rows")
-	flags.StringVar(&o.systems, "systems", "", "semicolon-separated `NAMES` of the systems to run, as printed in the tables (default all)")
+	flags.StringVar(&o.loads, "only", "", "comma-separated `LOADS` to run (default all): "+strings.Join(loadNames(), ", ")+"; put-records includes get-records")
+	flags.StringVar(&o.systems, "systems", "", "semicolon-separated `NAMES` of the systems to run (default all): "+strings.Join(systemNames(), "; "))
 	flags.IntVar(&o.rounds, "rounds", 5, "`COUNT` of rounds, each of which runs every system once; 0 only prints the samples in -results")
 	flags.DurationVar(&o.length, "length", 5*time.Second, "`DURATION` of each measurement")
-	flags.DurationVar(&o.warm, "warm", 3*time.Second, "`DURATION` of the warm-up before each measurement; JVM and Node.js systems get a longer first warm-up")
+	flags.DurationVar(&o.warm, "warm", 3*time.Second, "minimum `DURATION` of each warm-up, which lasts until the rate stops rising; Kafka and kinesalite have a longer minimum in their first round")
+	flags.DurationVar(&o.warmMax, "warm-max", time.Minute, "maximum `DURATION` of each warm-up; overrides every minimum")
+	flags.UintVar(&o.fanOutRate, "fanout-rate", 0, "`RECORDS` to put per second in fanout-latency and fanout-light (default half of a rate that the fanout load measures)")
+	flags.StringVar(&o.profiles, "profiles", "", "save CPU profiles of Runnel's nodes and of this client below `DIR`, for each measurement of Runnel; profiling lowers the rates")
 	flags.StringVar(&o.results, "results", "", "JSON `FILE` to add the samples to; its existing samples are included in the tables")
 	flags.StringVar(&o.markdown, "markdown", "", "also write the results to `FILE` as Markdown")
-	flags.StringVar(&o.nats, "nats", string(atomically), "JetStream batch publishing `MODE`: async, fast or atomic")
+	flags.StringVar(&o.nats, "nats", "", "JetStream batch publishing `MODE`: async, fast or atomic (default atomic)")
 	flags.IntVar(&o.fill, "fill", 1000, "`MEGABYTES` of records that a replay reads, and the largest backlog of a queue")
-	flags.BoolVar(&o.quick, "quick", false, fmt.Sprintf("compare only puts and replay with JetStream and Kafka; sets the defaults %q", quickDefaults))
+	flags.BoolVar(&o.quick, "quick", false, fmt.Sprintf("run only the main comparisons of puts, fan-out, replay and delivery; sets the defaults %q", quickDefaults))
 	if err = flags.Parse(args); err == nil && o.quick {
 		err = flags.Parse(slices.Concat(quickDefaults, args))
 	}
-	if err == nil && o.fill < 1 {
-		err = fmt.Errorf("-fill must be at least 1, not %d", o.fill)
+	if err == nil {
+		err = o.validate()
 	}
 	return o, err
+}
+
+func (o options) validate() error {
+	loads := split(o.loads, ",")
+	paced := slices.Contains(loads, fanOutLatency.name) || slices.Contains(loads, fanOutLight.name)
+	switch {
+	case o.fill < 1:
+		return fmt.Errorf("-fill must be at least 1, not %d", o.fill)
+	case o.length <= 0:
+		return fmt.Errorf("-length must be positive, not %v", o.length)
+	case paced && o.fanOutRate == 0 && !slices.Contains(loads, fanOut.name):
+		return errors.New("measuring fan-out latency needs a rate: add fanout to -only, or set -fanout-rate")
+	case o.nats != "" && !slices.Contains([]natsWay{asynchronously, fastIngest, atomically}, natsWay(o.nats)):
+		return fmt.Errorf("-nats must be async, fast or atomic, not %q", o.nats)
+	}
+	return errors.Join(checkNames("-only", loads, loadNames()), checkNames("-systems", split(o.systems, ";"), systemNames()))
+}
+
+func split(list, separator string) []string {
+	if list == "" {
+		return nil
+	}
+	return strings.Split(list, separator)
+}
+
+func checkNames(option string, names, known []string) error {
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("%s: unknown name %q; choose from %q", option, name, known)
+		}
+	}
+	return nil
+}
+
+func loadNames() (names []string) {
+	for _, l := range slices.Concat(suites...) {
+		if l != getRecords {
+			names = append(names, l.name)
+		}
+	}
+	return names
+}
+
+func systemNames() (names []string) {
+	for _, c := range contenders("", "", "") {
+		names = append(names, c.name)
+	}
+	return names
 }
 
 func run(ctx context.Context, args []string) error {
@@ -79,31 +129,37 @@ func (o options) measure(ctx context.Context, r *results) (err error) {
 	if r.Machine, err = harness.Machine(o.dir); err != nil {
 		return err
 	}
-	chosen := choose(contenders(o.runnel, o.peers, natsWay(o.nats)), o.loads, o.systems)
+	chosen := o.choose()
 	if len(chosen) == 0 {
-		return errors.New("no system selected by -systems supports a load selected by -only; check both names")
+		return errors.New("no system selected by -systems supports a load selected by -only; check both, or leave out -quick")
 	}
 	first := 1
 	for _, c := range chosen {
-		r.Setups[c.name] = c.system.setup()
+		r.Setups[c.name] = c.system.setup(c.variant)
 		for _, l := range c.loads {
 			first = max(first, r.nextRound(l.name))
 		}
 	}
-	turns := &rounds{systems: chosen, dir: o.dir, warm: o.warm, length: o.length, fill: int64(o.fill) * 1e6}
-	samples, err := turns.run(ctx, first, o.rounds)
-	r.Samples = append(r.Samples, samples...)
+	turns := &rounds{
+		systems: chosen, dir: o.dir, profiles: o.profiles, warm: o.warm, warmMax: o.warmMax, length: o.length,
+		fill: int64(o.fill) * 1e6, fanOutRate: float64(o.fanOutRate),
+	}
+	err = turns.run(ctx, first, o.rounds)
+	r.Samples = append(r.Samples, turns.samples...)
 	return err
 }
 
-// choose keeps the loads and systems that are named; "" names all.
-func choose(all []contender, loads, systems string) (chosen []contender) {
+// choose returns the selected systems, each with its selected loads.
+func (o options) choose() (chosen []contender) {
 	named := func(list, separator, name string) bool {
 		return list == "" || slices.Contains(strings.Split(list, separator), name)
 	}
-	for _, c := range all {
-		c.loads = slices.DeleteFunc(slices.Clone(c.loads), func(l load) bool { return !named(loads, ",", l.name) })
-		if len(c.loads) > 0 && named(systems, ";", c.name) {
+	for _, c := range contenders(o.runnel, o.peers, natsWay(o.nats)) {
+		if !o.quick {
+			c.loads = slices.Concat(c.loads, c.more)
+		}
+		c.loads = slices.DeleteFunc(slices.Clone(c.loads), func(l load) bool { return !named(o.loads, ",", l.name) })
+		if len(c.loads) > 0 && named(o.systems, ";", c.name) {
 			chosen = append(chosen, c)
 		}
 	}
@@ -114,6 +170,9 @@ func (o options) publish(r *results) error {
 	var setups strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(r.Setups)) {
 		fmt.Fprintf(&setups, "- %s: %s\n", name, r.Setups[name])
+	}
+	if idle := r.idleCores(); idle.Max > 0 {
+		fmt.Fprintf(&setups, "- Cores used by the systems that waited for their turn: %s\n", idle)
 	}
 	fmt.Print(r.Machine, "\n", harness.Text(append(r.tables(), r.targets())...), setups.String())
 	if o.markdown == "" {

@@ -18,13 +18,13 @@ import (
 func TestRatiosAreTakenRoundByRound(t *testing.T) {
 	r := results{Samples: []sample{
 		{Load: "single", System: runnelThree, Round: 1, Bytes: 3 << 20, Records: 3 << 10, Seconds: 1},
-		{Load: "single", System: jetStreams, Round: 1, Bytes: 1 << 20, Records: 1 << 10, Seconds: 1},
+		{Load: "single", System: jetSyncing, Round: 1, Bytes: 1 << 20, Records: 1 << 10, Seconds: 1},
 		{Load: "single", System: runnelThree, Round: 2, Bytes: 3 << 20, Records: 3 << 10, Seconds: 8},
-		{Load: "single", System: jetStreams, Round: 2, Bytes: 1 << 20, Records: 1 << 10, Seconds: 8},
-		{Load: "single", System: jetStreams, Round: 3, Bytes: 9 << 20, Records: 9 << 10, Seconds: 1},
-		{Load: "batch", System: jetStreams, Round: 1, Bytes: 1, Records: 1, Seconds: 1},
+		{Load: "single", System: jetSyncing, Round: 2, Bytes: 1 << 20, Records: 1 << 10, Seconds: 8},
+		{Load: "single", System: jetSyncing, Round: 3, Bytes: 9 << 20, Records: 9 << 10, Seconds: 1},
+		{Load: "batch", System: jetSyncing, Round: 1, Bytes: 1, Records: 1, Seconds: 1},
 	}}
-	got := ratiosOf(samplesOf(r.Samples, "single", runnelThree), samplesOf(r.Samples, "single", jetStreams), sample.rate)
+	got := ratiosOf(samplesOf(r.Samples, "single", runnelThree), samplesOf(r.Samples, "single", jetSyncing), sample.rate)
 	if want := (harness.Spread{Median: 3, Min: 3, Max: 3}); got != want {
 		t.Errorf("ratios %v, not %v", got, want)
 	}
@@ -33,8 +33,8 @@ func TestRatiosAreTakenRoundByRound(t *testing.T) {
 	}
 	out := harness.Markdown(append(r.tables(), r.targets())...)
 	for _, want := range []string{
-		"| JetStream, 3 nodes | 1,024 (128 to 9,216) | 1.0 | 3.00 (3.00 to 3.00) |",
-		"| single | throughput / JetStream, 3 nodes | ≥ 1.50 | 3.00 (3.00 to 3.00) | yes |",
+		"| JetStream, fsync | 1,024 (128 to 9,216) | 1.0 | 3.00 (3.00 to 3.00) |",
+		"| single | Runnel, 3 nodes | throughput / JetStream, fsync | ≥ 1.50 | 3.00 (3.00 to 3.00) | yes |",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
@@ -73,12 +73,12 @@ func TestUpperBounds(t *testing.T) {
 	r := results{Samples: []sample{
 		{Load: "batch", System: runnelThree, Round: 1, Bytes: 100, Written: 330, Seconds: 1},
 		{Load: "large", System: runnelThree, Round: 1, Bytes: 100, Seconds: 1, P99: 0.2},
-		{Load: "large", System: jetStreams, Round: 1, Bytes: 100, Seconds: 1, P99: 0.1},
+		{Load: "large", System: jetSyncing, Round: 1, Bytes: 100, Seconds: 1, P99: 0.1},
 	}}
 	want := [][]string{
-		{"batch", "disk bytes per byte put, per replica", "≤ 1.25", "1.10 (1.10 to 1.10)", "yes"},
-		{"large", "throughput / JetStream, 3 nodes", "≥ 1.50", "1.00 (1.00 to 1.00)", "no"},
-		{"large", "p99 latency / JetStream, 3 nodes", "≤ 1.00", "2.00 (2.00 to 2.00)", "no"},
+		{"batch", runnelThree, "disk bytes per byte put, per replica", "≤ 1.25", "1.10 (1.10 to 1.10)", "yes"},
+		{"large", runnelThree, "throughput / JetStream, fsync", "≥ 1.50", "1.00 (1.00 to 1.00)", "no"},
+		{"large", runnelThree, "p99 latency / JetStream, fsync", "≤ 1.00", "2.00 (2.00 to 2.00)", "no"},
 	}
 	if got := r.targets().Rows; !slices.EqualFunc(got, want, slices.Equal) {
 		t.Errorf("got %q, want %q", got, want)
@@ -100,8 +100,8 @@ func TestReplayFillsPartitionsEvenlyAndNoticesLoss(t *testing.T) {
 }
 
 func TestFlagsOverrideQuick(t *testing.T) {
-	o, err := parseOptions([]string{"-rounds", "1", "-quick"})
-	if chosen := choose(contenders("", "", atomically), o.loads, o.systems); err != nil || o.rounds != 1 || len(chosen) != 3 {
+	o, err := parseOptions([]string{"-rounds", "1", "-quick", "-only", "single"})
+	if chosen := o.choose(); err != nil || o.rounds != 1 || len(chosen) != 3 {
 		t.Errorf("%+v selects %d systems: %v", o, len(chosen), err)
 	}
 }

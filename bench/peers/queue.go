@@ -41,10 +41,10 @@ type queueRun struct {
 }
 
 // work measures a load that has receivers.
-func (t *turn) work(ctx context.Context, l load, r *rounds) ([]sample, error) {
-	ctx, cancel := context.WithTimeout(ctx, queueTimeout+r.warm+2*r.length)
+func (t *turn) work(ctx context.Context, l load) ([]sample, error) {
+	ctx, cancel := context.WithTimeout(ctx, queueTimeout+t.warm+2*t.length)
 	defer cancel()
-	return t.with(ctx, l, l.name, func(to topic) ([]sample, error) {
+	return t.with(ctx, l, func(to topic) ([]sample, error) {
 		run, err := newQueueRun(l, to.(workQueue))
 		if err != nil {
 			return nil, err
@@ -53,8 +53,8 @@ func (t *turn) work(ctx context.Context, l load, r *rounds) ([]sample, error) {
 		if l.paced {
 			prepare = run.prepareHalfLoad
 		}
-		measured, err := prepare(ctx, r)
-		if err = errors.Join(err, t.settle(ctx)); err != nil {
+		measured, err := prepare(ctx, t.rounds)
+		if err != nil {
 			return nil, fmt.Errorf("warm up: %w", err)
 		}
 		taken, err := t.account(ctx, l, measured)

@@ -18,6 +18,14 @@ func (s sample) recordRate(l load) float64 {
 	return float64(s.Records) / s.Seconds
 }
 
+func (s sample) serverMicros() float64 { return s.CPU * 1e6 / float64(s.Records) }
+
+func (s sample) clientMicros() float64 { return s.LoadCPU * 1e6 / float64(s.Records) }
+
+func (s sample) writtenPerByte() float64 { return float64(s.Written) / float64(s.Bytes) }
+
+func (s sample) readPerByte() float64 { return float64(s.Read) / float64(s.Bytes) }
+
 // samplesOf are those of a system under a load, by round.
 func samplesOf(all []sample, load, system string) map[int]sample {
 	found := map[int]sample{}

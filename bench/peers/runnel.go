@@ -7,28 +7,37 @@ import (
 	"fmt"
 	"os/exec"
 	"strings"
+	"time"
 
 	"github.com/runnel-io/runnel/bench/internal/harness"
+	"github.com/runnel-io/runnel/client"
 )
 
 const shards = 8
 
 // runnel is this project's program, on one node or on several.
 type runnel struct {
-	program  string
-	nodes    int
-	produces bool // through client/producer, which stores each record once
+	program string
+	nodes   int
+	strict  bool // the nodes verify signatures; only for loads that use the AWS protocol
 
 	running *harness.Runnel
+	key     client.NewKey // set if strict
 }
 
-func (r *runnel) setup() string {
+func (r *runnel) setup(v variant) string {
 	out, err := exec.Command(r.program, "version").Output()
 	if err != nil {
 		return err.Error()
 	}
 	setup := fmt.Sprintf("%s; quotas off, %d shards", strings.TrimSpace(string(out)), shards)
-	if r.produces {
+	if r.strict {
+		setup += "; --auth strict, and each node rejected a wrong secret key"
+	}
+	if v.polls {
+		setup += "; read by polling instead of subscribing"
+	}
+	if v.produces {
 		setup += "; client/producer with default settings"
 	}
 	return setup
@@ -36,8 +45,41 @@ func (r *runnel) setup() string {
 
 func (r *runnel) start(ctx context.Context, dir string) (harness.Servers, error) {
 	r.running = &harness.Runnel{Program: r.program, Dir: dir, Nodes: r.nodes}
+	if r.strict {
+		r.running.Flags = []string{"--auth", "strict"}
+	}
 	err := r.running.Start(ctx)
+	if err == nil && r.strict {
+		err = r.createKey(ctx)
+	}
 	return r.running.Servers, err
+}
+
+const kinesisPolicy = `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "kinesis:*", "Resource": "*"}]}`
+
+// createKey creates the load's access key, and waits until every node verifies signatures with it.
+func (r *runnel) createKey(ctx context.Context) error {
+	c, err := r.running.Connect(1)
+	if err != nil {
+		return err
+	}
+	r.key, err = c.CreateKey(ctx, client.KeySpec{User: "peers", Policies: []string{kinesisPolicy}})
+	if err = errors.Join(err, c.Close()); err != nil {
+		return fmt.Errorf("create an access key: %w", err)
+	}
+	for _, e := range r.endpoints() {
+		if err := r.running.Await(ctx, 10*time.Second, e.checkVerifies); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *runnel) endpoints() (all []endpoint) {
+	for _, addr := range r.running.HTTP {
+		all = append(all, endpoint{addr, r.key.ID, r.key.Secret})
+	}
+	return all
 }
 
 func (r *runnel) logCounts(ctx context.Context) (logCounts, error) {
@@ -51,7 +93,7 @@ const runnelConnections = 2 // to each node
 
 func (r *runnel) open(ctx context.Context, name string, l load) (topic, error) {
 	if l.aws {
-		return openKinesis(ctx, r.running.HTTP, name)
+		return openKinesis(ctx, r.endpoints(), name)
 	}
 	c, err := r.running.Connect(runnelConnections)
 	if err != nil {
@@ -60,25 +102,65 @@ func (r *runnel) open(ctx context.Context, name string, l load) (topic, error) {
 	if l.files {
 		return r.openFiles(ctx, c, name, l)
 	}
-	s := &runnelStream{harness.Stream{Client: c, Name: name}}
+	s := &runnelStream{Stream: harness.Stream{Client: c, Name: name}, nodes: r.running, mode: harness.Subscribe}
+	if l.polls {
+		s.mode = harness.Poll
+	}
 	if err := s.Create(ctx, cmp.Or(l.partitions, shards)); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	if l.queues() {
 		return openRunnelQueue(ctx, s)
 	}
-	if r.produces {
+	if l.produces {
 		return newProducerStream(s)
 	}
 	return s, nil
 }
 
-type runnelStream struct{ harness.Stream }
+type runnelStream struct {
+	harness.Stream
+	nodes *harness.Runnel
+	mode  harness.ReadMode
+}
 
 func (s *runnelStream) readAll(ctx context.Context) (harness.Tally, error) {
-	return s.ReadAll(ctx, harness.Subscribe)
+	return s.ReadAll(ctx, s.mode)
 }
 
 func (s *runnelStream) drop(ctx context.Context) error {
 	return errors.Join(s.Client.DeleteStream(ctx, s.Name), s.Client.Close())
+}
+
+func (s *runnelStream) subscribe(ctx context.Context) (harness.Subscriber, error) {
+	c, err := s.nodes.Connect(1)
+	if err != nil {
+		return nil, err
+	}
+	f, err := c.Follow(ctx, s.Name, client.Horizon())
+	if err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return runnelSubscriber{c, f}, nil
+}
+
+type runnelSubscriber struct {
+	client   *client.Client
+	follower *client.Follower
+}
+
+func (s runnelSubscriber) Next(ctx context.Context, take func([]byte)) error {
+	b, err := s.follower.Next(ctx)
+	if err != nil {
+		return err
+	}
+	for r := range b.Records() {
+		take(r.Data)
+	}
+	return nil
+}
+
+func (s runnelSubscriber) Close() error {
+	s.follower.Close()
+	return s.client.Close()
 }

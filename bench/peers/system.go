@@ -3,19 +3,33 @@ package main
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/runnel-io/runnel/bench/internal/harness"
 )
 
-// system is one of those that are compared. It is started once for a load and is
-// given a new topic in each round.
+// system is a set of servers to compare. It gets a new topic for each measurement.
 type system interface {
 	// start runs its servers, with their data below dir, until they can be used.
 	start(ctx context.Context, dir string) (harness.Servers, error)
 	// open makes an empty topic, over which the load is spread as suits the system.
 	open(ctx context.Context, name string, l load) (topic, error)
-	// setup tells the version and what was set.
-	setup() string
+	// setup describes the version and the settings.
+	setup(v variant) string
+}
+
+// variant holds the settings of a topic or a client, which need no servers of their own.
+type variant struct {
+	flushes  bool // Kafka syncs every write to the topic
+	produces bool // Runnel is written through client/producer, which stores each record once
+	polls    bool // Runnel is read by polling instead of subscribing
+	keeps    bool // a JetStream queue keeps acknowledged messages, as Runnel does, and saves the cost of deleting them
+}
+
+// compiler is a system that compiles its code while it runs.
+type compiler interface {
+	// minWarmUp returns the shortest warm-up for the first load after the start, and for each later one.
+	minWarmUp() (first, later time.Duration)
 }
 
 // topic is a stream, a few streams or a topic with partitions.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/runnel-io/runnel/bench/figures"
 	"github.com/runnel-io/runnel/bench/internal/harness"
@@ -9,7 +10,7 @@ import (
 
 // tables returns a table for each load. Those without samples have no rows.
 func (r *results) tables() (all []harness.Table) {
-	for _, l := range tabled {
+	for _, l := range slices.Concat(suites...) {
 		all = append(all, r.table(l))
 	}
 	return all
@@ -17,7 +18,8 @@ func (r *results) tables() (all []harness.Table) {
 
 func (r *results) table(l load) harness.Table {
 	t := harness.Table{Title: l.name + ": " + l.what, Header: []string{
-		"System", "Records/s, median (range)", "MB/s", reference(l) + " / this system", "Latency, p50 / p99", "CPU s per million records, servers / load generator", "Disk bytes per byte put",
+		"System", "Records/s, median (range)", "MB/s", reference(l) + " / this system", "Latency, p50 / p99",
+		"CPU µs per record, servers / client", "Disk bytes per byte, written / read", "Longest warm-up",
 	}}
 	ours := samplesOf(r.Samples, l.name, reference(l))
 	for _, c := range append(contenders("", "", ""), contender{name: bareLoop}) {
@@ -29,10 +31,10 @@ func (r *results) table(l load) harness.Table {
 		rate := spreadIn(own, func(s sample) float64 { return s.recordRate(l) })
 		row := []string{
 			name, fmt.Sprintf("%s (%s to %s)", figures.Grouped(rate.Median), figures.Grouped(rate.Min), figures.Grouped(rate.Max)),
-			fmt.Sprintf("%.1f", spreadIn(own, sample.rate).Median/1e6), ratiosOf(ours, own, sample.rate).String(), "", "", "",
+			fmt.Sprintf("%.1f", spreadIn(own, sample.rate).Median/1e6), ratiosOf(ours, own, sample.rate).String(), "", "", "", "",
 		}
 		if name != bareLoop {
-			row[4], row[5], row[6] = waits(own), costs(own), writes(own)
+			row[4], row[5], row[6], row[7] = waits(own), costs(own), diskBytes(own), warmUps(own)
 		}
 		t.Add(row...)
 	}
@@ -41,8 +43,11 @@ func (r *results) table(l load) harness.Table {
 
 // reference is what the others are compared with.
 func reference(l load) string {
-	if l.files {
+	switch {
+	case l.files:
 		return runnelOne
+	case l.aws:
+		return runnelStrict
 	}
 	return runnelThree
 }
@@ -57,12 +62,34 @@ func waits(samples map[int]sample) string {
 }
 
 func costs(samples map[int]sample) string {
-	million := func(cpu func(sample) float64) float64 {
-		return spreadIn(samples, func(s sample) float64 { return cpu(s) / float64(s.Records) * 1e6 }).Median
-	}
-	return fmt.Sprintf("%.1f / %.1f", million(func(s sample) float64 { return s.CPU }), million(func(s sample) float64 { return s.LoadCPU }))
+	return fmt.Sprintf("%.2f / %.2f", spreadIn(samples, sample.serverMicros).Median, spreadIn(samples, sample.clientMicros).Median)
 }
 
-func writes(samples map[int]sample) string {
-	return fmt.Sprintf("%.2f", spreadIn(samples, func(s sample) float64 { return float64(s.Written) / float64(s.Bytes) }).Median)
+func diskBytes(samples map[int]sample) string {
+	return fmt.Sprintf("%.2f / %.2f", spreadIn(samples, sample.writtenPerByte).Median, spreadIn(samples, sample.readPerByte).Median)
+}
+
+func warmUps(samples map[int]sample) string {
+	longest, note := 0.0, ""
+	for _, s := range samples {
+		longest = max(longest, s.WarmUp)
+		if s.Capped {
+			note = " (capped)"
+		}
+	}
+	if longest == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%.0f s%s", longest, note)
+}
+
+// idleCores returns the cores that waiting systems used during the measurements.
+func (r *results) idleCores() harness.Spread {
+	var cores []float64
+	for _, s := range r.Samples {
+		if s.IdleCPU > 0 {
+			cores = append(cores, s.IdleCPU/s.Seconds)
+		}
+	}
+	return harness.SpreadOf(cores)
 }

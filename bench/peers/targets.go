@@ -1,71 +1,126 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/runnel-io/runnel/bench/internal/harness"
 )
 
-// goal is a figure of three Runnel nodes under a load, with its bound. A figure without a bound is
-// only reported.
+// goal is a figure of Runnel under a load, with its bound. A figure without a bound is only reported.
 type goal struct {
 	load        load
+	system      string // if it is not the load's reference
 	figure      figure
 	least, most float64
 }
 
 var goals = []goal{
-	{load: single, figure: throughputTo(jetStreams), least: 1.5},
-	{load: single, figure: throughputTo(kafkas)},
-	{load: single, figure: throughputTo(bareLoop), least: 0.4},
-	{load: single, figure: p99To(jetStreams)},
-	{load: single, figure: amplification},
-	{load: batch, figure: throughputTo(jetStreams), least: 3},
-	{load: batch, figure: throughputTo(kafkas), least: 1.5},
+	{load: batchJSON, figure: throughputTo(kafkaDefault), least: 1.2},
+	{load: batchJSON, figure: throughputTo(kafkaSyncing), least: 2},
+	{load: batchJSON, figure: throughputTo(jetDefault)},
+	{load: batchJSON, figure: throughputTo(jetSyncing)},
+	{load: batchJSON, figure: diskBytesTo(kafkaDefault), most: 1},
+	{load: putRecordsJSON, figure: throughputToLoad(batchJSON, runnelThree), least: 0.8},
+	{load: putRecords, figure: throughputToLoad(batch, runnelThree), least: 0.8},
+	{load: replayJSON, figure: throughputTo(kafkaDefault), least: 1.3},
+	{load: replayJSON, figure: throughputTo(jetDefault)},
+	{load: replayWideJSON, system: runnelOne, figure: throughputToLoad(replayJSON, runnelOne), least: 0.6},
+	{load: replayWideJSON, system: runnelPolled, figure: throughputToLoad(replayJSON, runnelPolled), least: 0.6},
+	{load: replayWide, system: runnelOne, figure: throughputToLoad(replay, runnelOne), least: 0.6},
+	{load: replayWide, system: runnelPolled, figure: throughputToLoad(replay, runnelPolled), least: 0.6},
+	{load: fanOut, figure: throughputTo(kafkaDefault, jetDefault), least: 1.5},
+	{load: fanOutLatency, figure: p99To(kafkaDefault, jetDefault), most: 1},
+	{load: fanOutLight, figure: p99To(kafkaDefault, jetDefault), most: 1},
+	{load: toFiles, figure: throughputTo(connect), least: 1.2},
+
+	{load: batch, figure: throughputTo(kafkaDefault)},
+	{load: batch, figure: throughputTo(jetDefault)},
+	{load: batch, figure: throughputTo(kafkaSyncing), least: 1.5},
+	{load: batch, figure: throughputTo(jetSyncing), least: 3},
 	{load: batch, figure: throughputTo(bareLoop), least: 0.75},
 	{load: batch, figure: amplification, most: 1.25},
-	{load: large, figure: throughputTo(jetStreams), least: 1.5},
-	{load: large, figure: throughputTo(kafkas)},
+	{load: single, figure: throughputTo(kafkaDefault)},
+	{load: single, figure: throughputTo(jetDefault)},
+	{load: single, figure: throughputTo(kafkaSyncing)},
+	{load: single, figure: throughputTo(jetSyncing), least: 1.5},
+	{load: single, figure: throughputTo(bareLoop), least: 0.4},
+	{load: single, figure: p99To(jetSyncing)},
+	{load: single, figure: amplification},
+	{load: large, figure: throughputTo(kafkaDefault)},
+	{load: large, figure: throughputTo(jetDefault)},
+	{load: large, figure: throughputTo(kafkaSyncing)},
+	{load: large, figure: throughputTo(jetSyncing), least: 1.5},
 	{load: large, figure: throughputTo(bareLoop), least: 0.4},
-	{load: large, figure: p99To(jetStreams), most: 1},
+	{load: large, figure: p99To(jetSyncing), most: 1},
 	{load: large, figure: amplification},
-	{load: replay, figure: throughputTo(jetStreams)},
-	{load: replay, figure: throughputTo(kafkas)},
-	{load: replayWide, figure: throughputTo(kafkas)},
-	{load: queue10, figure: throughputTo(jetStreams), least: 1.5},
+	{load: replay, figure: throughputTo(kafkaDefault)},
+	{load: replay, figure: throughputTo(jetDefault)},
+	{load: replayWide, figure: throughputTo(kafkaDefault)},
+	{load: queue10, figure: throughputTo(jetSyncing), least: 1.5},
 	{load: queue10, figure: throughputTo(jetKeeping)},
-	{load: queue100, figure: throughputTo(jetStreams), least: 1.5},
+	{load: queue100, figure: throughputTo(jetSyncing), least: 1.5},
 	{load: queue100, figure: throughputTo(jetKeeping)},
 	{load: queueLatency, figure: p99Millis, most: 20},
 	{load: putRecords, figure: throughputTo(kinesalites), least: 10},
 	{load: getRecords, figure: throughputTo(kinesalites), least: 10},
 }
 
-// figure is a value of Runnel's samples. If peer is set, it is divided by the peer's in each round.
+// figure is a value of Runnel's samples. If there are peers, it is divided by the best of theirs in each round.
 type figure struct {
-	name, peer string
-	value      func(sample) float64
+	name        string
+	value       func(sample) float64
+	lowerBetter bool
+	peers       []string
+	peerLoad    string // if it differs from Runnel's
 }
 
-func throughputTo(peer string) figure { return figure{"throughput / " + peer, peer, sample.rate} }
+func throughputTo(peers ...string) figure {
+	return figure{name: "throughput / " + peerName(peers), value: sample.rate, peers: peers}
+}
 
-func p99To(peer string) figure {
-	return figure{"p99 latency / " + peer, peer, func(s sample) float64 { return s.P99 }}
+func throughputToLoad(l load, system string) figure {
+	return figure{name: "throughput / that of " + l.name, value: sample.rate, peers: []string{system}, peerLoad: l.name}
+}
+
+func p99To(peers ...string) figure {
+	return figure{name: "p99 latency / " + peerName(peers), value: p99Millis.value, lowerBetter: true, peers: peers}
+}
+
+func diskBytesTo(peers ...string) figure {
+	return figure{name: "disk bytes / " + peerName(peers), value: sample.writtenPerByte, lowerBetter: true, peers: peers}
+}
+
+func peerName(peers []string) string {
+	if len(peers) > 1 {
+		return "the better peer"
+	}
+	return peers[0]
 }
 
 var p99Millis = figure{name: "p99 latency in ms", value: func(s sample) float64 { return s.P99 * 1e3 }}
 
 var amplification = figure{
 	name:  "disk bytes per byte put, per replica",
-	value: func(s sample) float64 { return float64(s.Written) / float64(s.Bytes) / replicas },
+	value: func(s sample) float64 { return s.writtenPerByte() / replicas },
 }
 
+func (g goal) subject() string { return cmp.Or(g.system, reference(g.load)) }
+
 func (g goal) result(all []sample) harness.Spread {
-	ours := samplesOf(all, g.load.name, runnelThree)
-	if g.figure.peer == "" {
-		return spreadIn(ours, g.figure.value)
+	f, ours := g.figure, samplesOf(all, g.load.name, g.subject())
+	if len(f.peers) == 0 {
+		return spreadIn(ours, f.value)
 	}
-	return ratiosOf(ours, samplesOf(all, g.load.name, g.figure.peer), g.figure.value)
+	best := map[int]sample{}
+	for _, peer := range f.peers {
+		for round, s := range samplesOf(all, cmp.Or(f.peerLoad, g.load.name), peer) {
+			if other, ok := best[round]; !ok || (f.value(s) < f.value(other)) == f.lowerBetter {
+				best[round] = s
+			}
+		}
+	}
+	return ratiosOf(ours, best, f.value)
 }
 
 func (g goal) verdict(result float64) (target, met string) {
@@ -82,11 +137,11 @@ func (g goal) verdict(result float64) (target, met string) {
 // targets compares the figures that were measured with the project's goals. It is printed on the
 // terminal only, because the Markdown is meant for the manual.
 func (r *results) targets() harness.Table {
-	t := harness.Table{Title: "Targets for three Runnel nodes", Header: []string{"Load", "Figure", "Target", "Median (range)", "Met"}}
+	t := harness.Table{Title: "Targets", Header: []string{"Load", "System", "Figure", "Target", "Median (range)", "Met"}}
 	for _, g := range goals {
 		if result := g.result(r.Samples); result.Median > 0 {
 			target, met := g.verdict(result.Median)
-			t.Add(g.load.name, g.figure.name, target, result.String(), met)
+			t.Add(g.load.name, g.subject(), g.figure.name, target, result.String(), met)
 		}
 	}
 	return t

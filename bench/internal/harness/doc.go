@@ -19,5 +19,5 @@
 //	err = put.Check(read)
 //
 // To measure another system, start it with [Start] and give it a [Target]. The data is [Random] bytes or
-// JSON [Events].
+// JSON [Events]. [WarmUp] repeats a load until its rate is steady, and [Puts.FanOut] runs one with subscribers.
 package harness

@@ -18,12 +18,13 @@ import (
 type Usage struct {
 	CPU           time.Duration // in user and kernel mode
 	Read, Written int64         // bytes from and to the disk, in whole pages
+	Canceled      int64         // bytes of Written that were deleted while they were only in the page cache
 	PeakMemory    int64         // resident bytes of the largest process
 }
 
 // Since returns the usage after an earlier reading. PeakMemory still covers the processes' whole life.
 func (u Usage) Since(before Usage) Usage {
-	return Usage{u.CPU - before.CPU, u.Read - before.Read, u.Written - before.Written, u.PeakMemory}
+	return Usage{u.CPU - before.CPU, u.Read - before.Read, u.Written - before.Written, u.Canceled - before.Canceled, u.PeakMemory}
 }
 
 // Usage returns the usage of all servers together.
@@ -44,11 +45,12 @@ func usageOf(pids ...int) (all Usage, err error) {
 		cpu, errCPU := cpuTime(pid)
 		read, errRead := procNumber(proc+"/io", "read_bytes")
 		written, errWritten := procNumber(proc+"/io", "write_bytes")
+		canceled, errCanceled := procNumber(proc+"/io", "cancelled_write_bytes")
 		peak, errPeak := procNumber(proc+"/status", "VmHWM")
-		if err := errors.Join(errCPU, errRead, errWritten, errPeak); err != nil {
+		if err := errors.Join(errCPU, errRead, errWritten, errCanceled, errPeak); err != nil {
 			return Usage{}, err
 		}
-		all = Usage{all.CPU + cpu, all.Read + read, all.Written + written, max(all.PeakMemory, peak)}
+		all = Usage{all.CPU + cpu, all.Read + read, all.Written + written, all.Canceled + canceled, max(all.PeakMemory, peak)}
 	}
 	return all, nil
 }

@@ -17,6 +17,15 @@ func WriteSynced(f *os.File, data []byte) error {
 	return unix.Fdatasync(int(f.Fd()))
 }
 
+// WriteBack writes all dirty pages of the file system that holds dir to the disk.
+func WriteBack(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Syncfs(int(f.Fd())), f.Close())
+}
+
 func evictFile(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
