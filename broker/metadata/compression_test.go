@@ -69,3 +69,24 @@ func TestCompressionSetting(t *testing.T) {
 	w.create("s", 1)
 	w.wantCompression("s", compression.Fast)
 }
+
+func TestEncryptionResetsAnEarlierChoiceOfCompression(t *testing.T) {
+	t.Parallel()
+	for before, afterwards := range map[compression.Setting]compression.Setting{
+		compression.None: compression.None, compression.Fast: compression.Default, compression.Small: compression.Default,
+	} {
+		w := singleNode(t)
+		w.must(&Finalize{Version: VersionRepair})
+		s := w.create("s", 1)
+		w.must(&SetCompression{Name: "s", Compression: before})
+		w.must(&SetEncryption{Name: "s", On: true, KeyID: "k", Stream: s.ID, Wrapped: []byte{1}})
+		w.wantCompression("s", compression.None)
+		if s, _ = w.m.Stream("s"); s.Settings().Compression != afterwards {
+			t.Errorf("encryption turned %v into %v", before, s.Settings().Compression)
+		}
+		w.must(&Sealed{Stream: s.ID, Number: 1})
+		w.must(&SetCompression{Name: "s", Compression: before})
+		w.must(&SetEncryption{Name: "s", On: true, KeyID: "other", Stream: s.ID, Wrapped: []byte{2}})
+		w.wantCompression("s", before)
+	}
+}

@@ -246,6 +246,9 @@ func (m *Machine) setEncryption(c *SetEncryption) *stream.Error {
 	op := &Operation{Kind: OpUnseal, Step: StepData, DueMs: c.DueMs}
 	if c.On {
 		op.Kind = OpSeal
+		if set.KeyID == "" && set.Compression != compression.None {
+			set.Compression = compression.Default // a choice made for plain records must not weaken encryption
+		}
 		set.KeyID = c.KeyID
 		if set.DataKeys = m.withDataKey(old, c.Wrapped); len(set.DataKeys) > maxDataKeys {
 			return m.reject(c.Name).TooManyDataKeys(maxDataKeys)
