@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/broker/internal/contents"
+	"github.com/runnel-io/runnel/broker/internal/holders"
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/storage"
@@ -46,6 +47,7 @@ func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int
 	m.contents[k.Class].Expect(isIndexed(k.Class), pack.Dense())
 	own := k // the key that the block would have alone
 	c, begun := contents.Block{Pack: k.First}, false
+	var savedBytes int64
 	for i, s := range m.lookup.shardsOf(m.shards, k.Shard.Stream, m.outlines) {
 		block := &m.outlines[i]
 		if own.Shard.Index = block.Shard; i > 0 {
@@ -53,6 +55,7 @@ func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int
 		}
 		if isIndexed(k.Class) {
 			c.Offset, c.Size = c.Offset+c.Size, block.Size
+			savedBytes += holders.SavedBy(block)
 		}
 		seg, err := m.admit(a, &own, s, block)
 		if err != nil {
@@ -75,8 +78,10 @@ func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int
 		m.contents[k.Class].Add(&c)
 		taken, begun = true, begun || c.BeginsRun
 	}
-	if begun {
-		m.batch.rows.Set(a.b, key.SegmentShard(m.group, k.Class, k.Segment, k.Shard), encodeRuns(nil))
+	if begun || taken && savedBytes > 0 {
+		if err := holders.AddPack(a.b, m.store, &m.batch.rows, k, savedBytes); err != nil {
+			return false, err
+		}
 	}
 	if taken {
 		a.tail.Packs = append(slices.Grow(a.tail.Packs, left), tailcache.Pack{First: k.First, Last: m.state.next - 1, Pack: pack})

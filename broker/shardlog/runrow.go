@@ -3,6 +3,7 @@ package shardlog
 import (
 	"math"
 
+	"github.com/runnel-io/runnel/broker/internal/holders"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -128,23 +129,9 @@ func decodeRun(first stream.Position, b []byte) (run, error) {
 // A segment-shard row lists the first positions of the shard's runs in the
 // segment: one, or more after it went to another class and came back, or if they are long
 // and in packs. The row of a stream's packs lists none.
-func encodeRuns(firsts []stream.Position) []byte {
-	dst := append(make([]byte, 0, 16), rowVersion)
-	dst = putUint(dst, len(firsts))
-	for _, p := range firsts {
-		dst = putUint(dst, uint64(p))
-	}
-	return dst
-}
+func encodeRuns(firsts []stream.Position) []byte { return holders.Row{Runs: firsts}.Encode() }
 
 func decodeRuns(b []byte) ([]stream.Position, error) {
-	r := newReader(b)
-	if err := r.version("segment-shard row"); err != nil {
-		return nil, err
-	}
-	firsts := make([]stream.Position, r.Count(1))
-	for i := range firsts {
-		firsts[i] = r.position()
-	}
-	return firsts, r.end("segment-shard row")
+	row, err := holders.Decode(b)
+	return row.Runs, err
 }

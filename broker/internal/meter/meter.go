@@ -1,8 +1,8 @@
 // Package meter measures the bytes that each stream stores in one data group.
 //
 // It derives them from the keys and lengths of block rows and from the rows of tiered objects, and
-// remembers what it has counted. So it adds nothing to the write path or to the replicated state,
-// and it works on data of every format version.
+// remembers what it has counted. So it works on data of every format version. Only the bytes that
+// compression saves are counted when blocks are written.
 package meter
 
 import (
@@ -33,11 +33,13 @@ type Size struct {
 	TieredBytes int64 `json:"TieredBytes"`
 	// Partial means that some records have not been counted.
 	Partial bool `json:"Partial"`
+	// SavedBytes is how much larger Bytes would be without compression.
+	SavedBytes int64 `json:"SavedBytes,omitempty"`
 }
 
 // Plus returns the sum of two sizes.
 func (s Size) Plus(t Size) Size {
-	return Size{s.Bytes + t.Bytes, s.TieredBytes + t.TieredBytes, s.Partial || t.Partial}
+	return Size{s.Bytes + t.Bytes, s.TieredBytes + t.TieredBytes, s.Partial || t.Partial, s.SavedBytes + t.SavedBytes}
 }
 
 // Request selects the streams to measure.
@@ -105,10 +107,12 @@ func (m *Meter) Measure(req Request, nowMs int64) ([]Reading, error) {
 		}
 		for _, p := range l.tiered {
 			r.Size.TieredBytes += p.retained()
+			r.Size.SavedBytes += p.retainedSavings()
 		}
 		r.Size.Bytes = r.Size.TieredBytes
 		for _, p := range l.local {
 			r.Size.Bytes += p.retained()
+			r.Size.SavedBytes += p.retainedSavings()
 		}
 		if req.ExcessBytes > 0 {
 			if r.Steps, err = l.steps(req); err != nil {
@@ -176,7 +180,7 @@ func (l *ledger) readTiered(totals tierstate.Totals) error {
 	}
 	var tiered []*piece
 	err := tierstate.EachEvictedOf(l.rows.store, l.rows.group, l.rows.stream, func(o tierstate.Object) {
-		p := &piece{segment: shardlog.SegmentID(o.Segment), lastMs: o.LastArrivalMs, bytes: o.Bytes}
+		p := &piece{segment: shardlog.SegmentID(o.Segment), lastMs: o.LastArrivalMs, bytes: o.Bytes, saved: o.SavedBytes()}
 		if n := len(tiered); n > 0 && tiered[n-1].segment.Class == p.segment.Class {
 			p.firstMs = min(tiered[n-1].lastMs+1, p.lastMs)
 		}

@@ -3,6 +3,7 @@ package meter
 import (
 	"errors"
 
+	"github.com/runnel-io/runnel/broker/internal/holders"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -15,6 +16,7 @@ type piece struct {
 	firstMs, lastMs int64           // bounds of its arrival times
 	last            stream.Position // up to which its rows are counted
 	bytes           int64
+	saved           int64 // by compression
 	// divisible means that its rows are local packs, whose keys are in the order of arrival. Any
 	// other piece counts in full until its last record expires.
 	divisible bool
@@ -26,6 +28,14 @@ type piece struct {
 
 func (p *piece) retained() int64 { return p.bytes - p.expired }
 
+// retainedSavings assumes that the piece's expired rows were compressed as well as the others.
+func (p *piece) retainedSavings() int64 {
+	if p.expired == 0 {
+		return p.saved
+	}
+	return int64(float64(p.saved) * float64(p.retained()) / float64(p.bytes))
+}
+
 // grow counts the rows that the segment has gained.
 func (p *piece) grow(r rows, seg shardlog.SegmentInfo) error {
 	var added int64
@@ -34,6 +44,14 @@ func (p *piece) grow(r rows, seg shardlog.SegmentInfo) error {
 		return true
 	}); err != nil {
 		return err
+	}
+	if added > 0 {
+		// This may include packs after seg.LastPosition, whose bytes the next call counts.
+		saved, err := holders.SavedBytes(r.store, nil, r.packKey(p.segment, 0))
+		if err != nil {
+			return err
+		}
+		p.saved = saved
 	}
 	p.bytes += added
 	p.last, p.lastMs, p.divisible = seg.LastPosition, seg.LastArrivalMs, packed(p.segment)

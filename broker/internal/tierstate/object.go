@@ -57,6 +57,17 @@ type Object struct {
 	First, Last   stream.Position
 	LastArrivalMs int64
 	Shards        ShardFilter
+	// ExpandedBytes is the size of its blocks without compression. It is stored only if SavedBytes is not 0.
+	ExpandedBytes int64
+}
+
+// SavedBytes returns how much smaller the object is than its uncompressed blocks. It is 0 before
+// format version 6, where an object is its uncompressed blocks and an index.
+func (o Object) SavedBytes() int64 {
+	if o.Bytes == 0 {
+		return 0
+	}
+	return max(0, o.ExpandedBytes-o.Bytes)
 }
 
 // Lost reports whether an operator has accepted the loss of an evicted object. Its row stays until it expires.
@@ -83,6 +94,7 @@ func (o *Object) Add(shard uint32, b stream.Block) {
 	}
 	o.Last, o.LastArrivalMs = max(o.Last, b.Last()), max(o.LastArrivalMs, h.ArrivedMs)
 	o.Shards.add(shard)
+	o.ExpandedBytes += int64(b.ExpandedSize())
 }
 
 // ShardFilter is a bitmap of the shards in an object, with which the reader of a quiet shard skips
@@ -114,6 +126,7 @@ func (f ShardFilter) MayHave(shard uint32) bool {
 const (
 	rowVersion     = 1
 	minObjectBytes = 37
+	flagCompressed = 0x80 // in the state byte: ExpandedBytes follows
 )
 
 func appendUvarints(dst []byte, values ...uint64) []byte {
@@ -128,7 +141,12 @@ func (s SegmentID) append(dst []byte) []byte { return appendUvarints(append(dst,
 func readSegment(r *varint.Reader) SegmentID { return SegmentID{Class: r.Byte(), Segment: r.Uint64()} }
 
 func (o Object) append(dst []byte) []byte {
-	dst = append(append(dst, byte(o.State)), o.Owner[:]...)
+	if o.SavedBytes() > 0 {
+		dst = appendUvarints(append(dst, byte(o.State)|flagCompressed), uint64(o.ExpandedBytes))
+	} else {
+		dst = append(dst, byte(o.State))
+	}
+	dst = append(dst, o.Owner[:]...)
 	dst = o.Segment.append(appendUvarints(dst, uint64(o.Stream)))
 	dst = binary.BigEndian.AppendUint64(dst, o.Attempt)
 	dst = appendUvarints(dst, uint64(o.DueMs), uint64(o.Bytes), uint64(o.IndexBytes), uint64(o.Sum),
@@ -137,13 +155,19 @@ func (o Object) append(dst []byte) []byte {
 }
 
 func readObject(r *varint.Reader) (o Object) {
-	o.State = State(r.Byte())
+	state := r.Byte()
+	o.State = State(state &^ flagCompressed)
+	compressed := state&flagCompressed != 0
+	if compressed {
+		o.ExpandedBytes = r.Int64()
+	}
 	r.Fill(o.Owner[:])
 	o.Stream, o.Segment, o.Attempt, o.DueMs = stream.StreamID(r.Uint64()), readSegment(r), r.Fixed64(), r.Int64()
 	o.Bytes, o.IndexBytes, o.Sum = r.Int64(), r.Uint32(), r.Uint32()
 	o.First, o.Last, o.LastArrivalMs = stream.Position(r.Int64()), stream.Position(r.Int64()), r.Int64()
 	o.Shards = ShardFilter{base: r.Uint32(), bits: r.Bytes()}
 	r.Require(o.State >= Uploading && o.State <= Garbage && o.First <= o.Last && len(o.Shards.bits) <= filterBits/8)
+	r.Require(compressed == (o.SavedBytes() > 0))
 	return o
 }
 
