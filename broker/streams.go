@@ -26,6 +26,9 @@ func (b *Broker) CreateStream(ctx context.Context, spec StreamSpec) error {
 	if err := b.checkRegionOf(spec.Name); err != nil && !b.Exists(spec.Name) {
 		return err
 	}
+	if err := b.requireCompression(ctx, spec.Compression); err != nil {
+		return err
+	}
 	return b.control.CreateStream(ctx, spec)
 }
 

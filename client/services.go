@@ -44,12 +44,12 @@ func (s serviceConn) Invoke(ctx context.Context, method string, req, resp any, o
 	case *runnelv1.DiscoverInputSchemaRequest, *runnelv1.ValidateSqlRequest, *runnelv1.GetSqlVocabularyRequest,
 		*runnelv1.ListApplicationsRequest, *runnelv1.DescribeApplicationRequest, *runnelv1.ListChartsRequest,
 		*runnelv1.DescribeQueueRequest, *runnelv1.ListQueuesRequest, *runnelv1.GetQueueStatsRequest,
-		*runnelv1.GetStreamSizeRequest, *runnelv1.ListStreamSizesRequest, *runnelv1.ListCapsRequest:
+		*runnelv1.GetStreamSizeRequest, *runnelv1.ListStreamSizesRequest, *runnelv1.ListCapsRequest, *runnelv1.GetCompressionRequest:
 		run = s.c.look
 	case *runnelv1.FreezeStreamsRequest, *runnelv1.PinGroupRequest, *runnelv1.ListSegmentsRequest,
 		*runnelv1.ReadRowsRequest, *runnelv1.ReleaseGroupRequest:
 		run = s.c.look // but not ThawStreams, which can succeed only once
-	case *runnelv1.SetCapRequest:
+	case *runnelv1.SetCapRequest, *runnelv1.SetCompressionRequest:
 		run = s.c.repeatable(0)
 	case *runnelv1.SettleQueueRecordsRequest:
 		run, queue = s.c.repeatable(0), req.GetQueue()

@@ -35,6 +35,7 @@ func (c *Client) CreateStream(ctx context.Context, name string, spec StreamSpec)
 	_, err := c.streams(mutating).CreateStream(ctx, &runnelv1.CreateStreamRequest{
 		Name: name, Shards: count(spec.Shards), RetentionHours: count(spec.RetentionHours), Mode: modeMessage(spec.Mode),
 		MaxRecordKib: count(spec.MaxRecordKiB), WarmMibps: count(spec.WarmMiBps), Distribution: distribution(spec.AutoKeys),
+		Compression: spec.Compression.message(),
 	})
 	return err
 }

@@ -35,6 +35,8 @@ type StreamSpec struct {
 	MaxRecordKiB   int  // maximum size of a record's data and key, 1,024 to 10,240; 0 means 1,024
 	WarmMiBps      int  // on-demand only: write throughput to keep capacity ready for; 0 for none
 	AutoKeys       bool // on-demand only: spread records evenly across shards, ignoring partition keys
+
+	Compression Compression // see Client.SetCompression; older servers ignore it
 }
 
 // StreamInfo describes a stream.

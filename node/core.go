@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/node/internal/capsapi"
+	"github.com/runnel-io/runnel/node/internal/compressionapi"
 	"github.com/runnel-io/runnel/node/internal/doctorapi"
 	"github.com/runnel-io/runnel/node/internal/repairapi"
 	"github.com/runnel-io/runnel/node/observe"
@@ -45,6 +46,7 @@ func (c core) Register(r *service.Registry) error {
 	grpcapi.RegisterGroups(s, n.broker)
 	grpcapi.RegisterRegions(s, n.broker.FindName, n.guard(), home)
 	capsapi.Register(r, n.broker, home)
+	compressionapi.Register(r, n.broker, home)
 	repairapi.Register(r, n.broker, home)
 	grpcapi.RegisterKeys(s, n.broker, grpcapi.KeysConfig{Home: home})
 	n.registerDisks()

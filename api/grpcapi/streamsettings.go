@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/compression"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -28,6 +29,7 @@ func streamSpec(req *runnelv1.CreateStreamRequest) (broker.StreamSpec, error) {
 	spec := broker.StreamSpec{
 		Name: req.GetName(), Shards: int(req.GetShards()), RetentionHours: int(req.GetRetentionHours()),
 		MaxRecordKiB: int(req.GetMaxRecordKib()), WarmMiBps: int(req.GetWarmMibps()),
+		Compression: compression.Setting(req.GetCompression()), // the numbers are the same
 	}
 	errs := []error{stream.CheckFullName(req.GetName())}
 	if req.GetMode() != runnelv1.StreamMode_STREAM_MODE_UNSPECIFIED {

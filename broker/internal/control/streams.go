@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/scaling"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/compression"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -112,6 +113,7 @@ func (svc *Service) warmStreams() (n int) {
 func (s StreamSpec) settings() metadata.Settings {
 	set := metadata.Settings{
 		MaxRecordKiB: uint32(max(s.MaxRecordKiB, 0)), WarmMiBps: uint32(max(s.WarmMiBps, 0)), ScatterKeys: s.ScatterKeys, Tags: s.Tags,
+		Compression: s.Compression,
 	}
 	if s.OnDemand {
 		set.Mode = metadata.OnDemand
@@ -279,4 +281,6 @@ type StreamSpec struct {
 	MaxRecordKiB   int            `json:"MaxRecordKiB"` // limit on a record's data plus key; 0 = 1024
 	ScatterKeys    bool           `json:"ScatterKeys"`  // records go to any shard, whatever their key
 	Tags           []metadata.Tag `json:"Tags"`
+
+	Compression compression.Setting `json:"Compression,omitempty"`
 }

@@ -30,9 +30,9 @@ type server struct {
 	home   stream.Realm
 }
 
-// Register serves CapService and the metric of early expiry. home is the realm of plain names.
+// Register serves CapService and the metrics of sizes and early expiry. home is the realm of plain names.
 func Register(r *service.Registry, b *broker.Broker, home stream.Realm) {
-	r.Metrics().MustRegister(expiredBytesMetric(b))
+	r.Metrics().MustRegister(expiredBytesMetric(b), sizeMetrics(b))
 	byStream := func(_ context.Context, req *runnelv1.GetStreamSizeRequest) (string, error) {
 		return home.ARN(req.GetStream()), stream.CheckFullName(req.GetStream())
 	}
@@ -153,6 +153,7 @@ func (s *server) sizes(ctx context.Context, names []string, capOf map[string]cap
 	for _, st := range streams {
 		sum, size := byName[owner(st.Name)], measured[st.ID]
 		sum.Bytes += size.Bytes
+		sum.UncompressedBytes += size.Bytes + size.SavedBytes
 		sum.TieredBytes += size.TieredBytes
 		sum.Partial = sum.Partial || size.Partial
 	}

@@ -97,9 +97,11 @@ type StoredSize struct {
 	// Some records were not counted, because a group has no leader or is still counting.
 	Partial bool `protobuf:"varint,4,opt,name=partial,proto3" json:"partial,omitempty"`
 	// Unset if there is none.
-	Cap           *Cap `protobuf:"bytes,5,opt,name=cap,proto3" json:"cap,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Cap *Cap `protobuf:"bytes,5,opt,name=cap,proto3" json:"cap,omitempty"`
+	// What bytes would be without compression. The compression ratio is this divided by bytes.
+	UncompressedBytes int64 `protobuf:"varint,6,opt,name=uncompressed_bytes,json=uncompressedBytes,proto3" json:"uncompressed_bytes,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *StoredSize) Reset() {
@@ -165,6 +167,13 @@ func (x *StoredSize) GetCap() *Cap {
 		return x.Cap
 	}
 	return nil
+}
+
+func (x *StoredSize) GetUncompressedBytes() int64 {
+	if x != nil {
+		return x.UncompressedBytes
+	}
+	return 0
 }
 
 type GetStreamSizeRequest struct {
@@ -647,14 +656,15 @@ const file_runnel_v1_cap_proto_rawDesc = "" +
 	"\x03Cap\x12\x1b\n" +
 	"\tmax_bytes\x18\x01 \x01(\x03R\bmaxBytes\x12\x16\n" +
 	"\x06expire\x18\x02 \x01(\bR\x06expire\x12\x18\n" +
-	"\aregions\x18\x03 \x03(\tR\aregions\"\x95\x01\n" +
+	"\aregions\x18\x03 \x03(\tR\aregions\"\xc4\x01\n" +
 	"\n" +
 	"StoredSize\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12!\n" +
 	"\ftiered_bytes\x18\x03 \x01(\x03R\vtieredBytes\x12\x18\n" +
 	"\apartial\x18\x04 \x01(\bR\apartial\x12 \n" +
-	"\x03cap\x18\x05 \x01(\v2\x0e.runnel.v1.CapR\x03cap\".\n" +
+	"\x03cap\x18\x05 \x01(\v2\x0e.runnel.v1.CapR\x03cap\x12-\n" +
+	"\x12uncompressed_bytes\x18\x06 \x01(\x03R\x11uncompressedBytes\".\n" +
 	"\x14GetStreamSizeRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\"s\n" +
 	"\x15GetStreamSizeResponse\x12)\n" +

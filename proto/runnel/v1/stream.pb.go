@@ -665,7 +665,9 @@ type CreateStreamRequest struct {
 	// On-demand streams only: the write throughput in MiB/s to keep capacity ready for; 0 for none.
 	WarmMibps uint32 `protobuf:"varint,6,opt,name=warm_mibps,json=warmMibps,proto3" json:"warm_mibps,omitempty"`
 	// Unspecified means by partition key.
-	Distribution  RecordDistribution `protobuf:"varint,7,opt,name=distribution,proto3,enum=runnel.v1.RecordDistribution" json:"distribution,omitempty"`
+	Distribution RecordDistribution `protobuf:"varint,7,opt,name=distribution,proto3,enum=runnel.v1.RecordDistribution" json:"distribution,omitempty"`
+	// Any but the default needs format version 6. Older nodes ignore it.
+	Compression   Compression `protobuf:"varint,8,opt,name=compression,proto3,enum=runnel.v1.Compression" json:"compression,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -747,6 +749,13 @@ func (x *CreateStreamRequest) GetDistribution() RecordDistribution {
 		return x.Distribution
 	}
 	return RecordDistribution_RECORD_DISTRIBUTION_UNSPECIFIED
+}
+
+func (x *CreateStreamRequest) GetCompression() Compression {
+	if x != nil {
+		return x.Compression
+	}
+	return Compression_COMPRESSION_UNSPECIFIED
 }
 
 type CreateStreamResponse struct {
@@ -1795,7 +1804,7 @@ var File_runnel_v1_stream_proto protoreflect.FileDescriptor
 
 const file_runnel_v1_stream_proto_rawDesc = "" +
 	"\n" +
-	"\x16runnel/v1/stream.proto\x12\trunnel.v1\"\x8e\x03\n" +
+	"\x16runnel/v1/stream.proto\x12\trunnel.v1\x1a\x1brunnel/v1/compression.proto\"\x8e\x03\n" +
 	"\x06Stream\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -1840,7 +1849,7 @@ const file_runnel_v1_stream_proto_rawDesc = "" +
 	"\tstream_id\x18\f \x01(\x04R\bstreamId\x12\x14\n" +
 	"\x05stale\x18\x0f \x01(\bR\x05staleB\t\n" +
 	"\a_parentB\x12\n" +
-	"\x10_adjacent_parent\"\x9d\x02\n" +
+	"\x10_adjacent_parent\"\xd7\x02\n" +
 	"\x13CreateStreamRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06shards\x18\x02 \x01(\rR\x06shards\x12'\n" +
@@ -1849,7 +1858,8 @@ const file_runnel_v1_stream_proto_rawDesc = "" +
 	"\x0emax_record_kib\x18\x05 \x01(\rR\fmaxRecordKib\x12\x1d\n" +
 	"\n" +
 	"warm_mibps\x18\x06 \x01(\rR\twarmMibps\x12A\n" +
-	"\fdistribution\x18\a \x01(\x0e2\x1d.runnel.v1.RecordDistributionR\fdistribution\"\x16\n" +
+	"\fdistribution\x18\a \x01(\x0e2\x1d.runnel.v1.RecordDistributionR\fdistribution\x128\n" +
+	"\vcompression\x18\b \x01(\x0e2\x16.runnel.v1.CompressionR\vcompression\"\x16\n" +
 	"\x14CreateStreamResponse\"\xf2\x01\n" +
 	"\x13UpdateStreamRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12+\n" +
@@ -1989,6 +1999,7 @@ var file_runnel_v1_stream_proto_goTypes = []any{
 	(*UpdateShardCountResponse)(nil), // 26: runnel.v1.UpdateShardCountResponse
 	(*SetRetentionRequest)(nil),      // 27: runnel.v1.SetRetentionRequest
 	(*SetRetentionResponse)(nil),     // 28: runnel.v1.SetRetentionResponse
+	(Compression)(0),                 // 29: runnel.v1.Compression
 }
 var file_runnel_v1_stream_proto_depIdxs = []int32{
 	0,  // 0: runnel.v1.Stream.status:type_name -> runnel.v1.StreamStatus
@@ -1999,39 +2010,40 @@ var file_runnel_v1_stream_proto_depIdxs = []int32{
 	6,  // 5: runnel.v1.Shard.end:type_name -> runnel.v1.Sequence
 	1,  // 6: runnel.v1.CreateStreamRequest.mode:type_name -> runnel.v1.StreamMode
 	2,  // 7: runnel.v1.CreateStreamRequest.distribution:type_name -> runnel.v1.RecordDistribution
-	1,  // 8: runnel.v1.UpdateStreamRequest.mode:type_name -> runnel.v1.StreamMode
-	2,  // 9: runnel.v1.UpdateStreamRequest.distribution:type_name -> runnel.v1.RecordDistribution
-	4,  // 10: runnel.v1.DescribeStreamResponse.stream:type_name -> runnel.v1.Stream
-	4,  // 11: runnel.v1.ListStreamsResponse.streams:type_name -> runnel.v1.Stream
-	3,  // 12: runnel.v1.ShardFilter.kind:type_name -> runnel.v1.ShardFilter.Kind
-	18, // 13: runnel.v1.ListShardsRequest.filter:type_name -> runnel.v1.ShardFilter
-	7,  // 14: runnel.v1.ListShardsResponse.shards:type_name -> runnel.v1.Shard
-	5,  // 15: runnel.v1.SplitShardRequest.at:type_name -> runnel.v1.HashKey
-	8,  // 16: runnel.v1.StreamService.CreateStream:input_type -> runnel.v1.CreateStreamRequest
-	12, // 17: runnel.v1.StreamService.DeleteStream:input_type -> runnel.v1.DeleteStreamRequest
-	14, // 18: runnel.v1.StreamService.DescribeStream:input_type -> runnel.v1.DescribeStreamRequest
-	16, // 19: runnel.v1.StreamService.ListStreams:input_type -> runnel.v1.ListStreamsRequest
-	19, // 20: runnel.v1.StreamService.ListShards:input_type -> runnel.v1.ListShardsRequest
-	21, // 21: runnel.v1.StreamService.SplitShard:input_type -> runnel.v1.SplitShardRequest
-	23, // 22: runnel.v1.StreamService.MergeShards:input_type -> runnel.v1.MergeShardsRequest
-	25, // 23: runnel.v1.StreamService.UpdateShardCount:input_type -> runnel.v1.UpdateShardCountRequest
-	27, // 24: runnel.v1.StreamService.SetRetention:input_type -> runnel.v1.SetRetentionRequest
-	10, // 25: runnel.v1.StreamService.UpdateStream:input_type -> runnel.v1.UpdateStreamRequest
-	9,  // 26: runnel.v1.StreamService.CreateStream:output_type -> runnel.v1.CreateStreamResponse
-	13, // 27: runnel.v1.StreamService.DeleteStream:output_type -> runnel.v1.DeleteStreamResponse
-	15, // 28: runnel.v1.StreamService.DescribeStream:output_type -> runnel.v1.DescribeStreamResponse
-	17, // 29: runnel.v1.StreamService.ListStreams:output_type -> runnel.v1.ListStreamsResponse
-	20, // 30: runnel.v1.StreamService.ListShards:output_type -> runnel.v1.ListShardsResponse
-	22, // 31: runnel.v1.StreamService.SplitShard:output_type -> runnel.v1.SplitShardResponse
-	24, // 32: runnel.v1.StreamService.MergeShards:output_type -> runnel.v1.MergeShardsResponse
-	26, // 33: runnel.v1.StreamService.UpdateShardCount:output_type -> runnel.v1.UpdateShardCountResponse
-	28, // 34: runnel.v1.StreamService.SetRetention:output_type -> runnel.v1.SetRetentionResponse
-	11, // 35: runnel.v1.StreamService.UpdateStream:output_type -> runnel.v1.UpdateStreamResponse
-	26, // [26:36] is the sub-list for method output_type
-	16, // [16:26] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	29, // 8: runnel.v1.CreateStreamRequest.compression:type_name -> runnel.v1.Compression
+	1,  // 9: runnel.v1.UpdateStreamRequest.mode:type_name -> runnel.v1.StreamMode
+	2,  // 10: runnel.v1.UpdateStreamRequest.distribution:type_name -> runnel.v1.RecordDistribution
+	4,  // 11: runnel.v1.DescribeStreamResponse.stream:type_name -> runnel.v1.Stream
+	4,  // 12: runnel.v1.ListStreamsResponse.streams:type_name -> runnel.v1.Stream
+	3,  // 13: runnel.v1.ShardFilter.kind:type_name -> runnel.v1.ShardFilter.Kind
+	18, // 14: runnel.v1.ListShardsRequest.filter:type_name -> runnel.v1.ShardFilter
+	7,  // 15: runnel.v1.ListShardsResponse.shards:type_name -> runnel.v1.Shard
+	5,  // 16: runnel.v1.SplitShardRequest.at:type_name -> runnel.v1.HashKey
+	8,  // 17: runnel.v1.StreamService.CreateStream:input_type -> runnel.v1.CreateStreamRequest
+	12, // 18: runnel.v1.StreamService.DeleteStream:input_type -> runnel.v1.DeleteStreamRequest
+	14, // 19: runnel.v1.StreamService.DescribeStream:input_type -> runnel.v1.DescribeStreamRequest
+	16, // 20: runnel.v1.StreamService.ListStreams:input_type -> runnel.v1.ListStreamsRequest
+	19, // 21: runnel.v1.StreamService.ListShards:input_type -> runnel.v1.ListShardsRequest
+	21, // 22: runnel.v1.StreamService.SplitShard:input_type -> runnel.v1.SplitShardRequest
+	23, // 23: runnel.v1.StreamService.MergeShards:input_type -> runnel.v1.MergeShardsRequest
+	25, // 24: runnel.v1.StreamService.UpdateShardCount:input_type -> runnel.v1.UpdateShardCountRequest
+	27, // 25: runnel.v1.StreamService.SetRetention:input_type -> runnel.v1.SetRetentionRequest
+	10, // 26: runnel.v1.StreamService.UpdateStream:input_type -> runnel.v1.UpdateStreamRequest
+	9,  // 27: runnel.v1.StreamService.CreateStream:output_type -> runnel.v1.CreateStreamResponse
+	13, // 28: runnel.v1.StreamService.DeleteStream:output_type -> runnel.v1.DeleteStreamResponse
+	15, // 29: runnel.v1.StreamService.DescribeStream:output_type -> runnel.v1.DescribeStreamResponse
+	17, // 30: runnel.v1.StreamService.ListStreams:output_type -> runnel.v1.ListStreamsResponse
+	20, // 31: runnel.v1.StreamService.ListShards:output_type -> runnel.v1.ListShardsResponse
+	22, // 32: runnel.v1.StreamService.SplitShard:output_type -> runnel.v1.SplitShardResponse
+	24, // 33: runnel.v1.StreamService.MergeShards:output_type -> runnel.v1.MergeShardsResponse
+	26, // 34: runnel.v1.StreamService.UpdateShardCount:output_type -> runnel.v1.UpdateShardCountResponse
+	28, // 35: runnel.v1.StreamService.SetRetention:output_type -> runnel.v1.SetRetentionResponse
+	11, // 36: runnel.v1.StreamService.UpdateStream:output_type -> runnel.v1.UpdateStreamResponse
+	27, // [27:37] is the sub-list for method output_type
+	17, // [17:27] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_runnel_v1_stream_proto_init() }
@@ -2039,6 +2051,7 @@ func file_runnel_v1_stream_proto_init() {
 	if File_runnel_v1_stream_proto != nil {
 		return
 	}
+	file_runnel_v1_compression_proto_init()
 	file_runnel_v1_stream_proto_msgTypes[3].OneofWrappers = []any{}
 	file_runnel_v1_stream_proto_msgTypes[6].OneofWrappers = []any{
 		(*UpdateStreamRequest_Mode)(nil),

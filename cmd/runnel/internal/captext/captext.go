@@ -3,7 +3,9 @@ package captext
 
 import (
 	"cmp"
+	"fmt"
 	"io"
+	"math"
 	"strings"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
@@ -52,6 +54,9 @@ type Storage struct {
 	Partial     bool   `json:"storedBytesPartial,omitempty"`
 	Cap         *Cap   `json:"cap,omitempty"`
 	AccountCap  *Cap   `json:"accountCap,omitempty"`
+
+	UncompressedBytes int64   `json:"uncompressedBytes,omitempty"`
+	CompressionRatio  float64 `json:"compressionRatio,omitempty"`
 }
 
 // StorageOf converts a size, which may be nil.
@@ -59,7 +64,12 @@ func StorageOf(s *runnelv1.StoredSize) Storage {
 	if s == nil {
 		return Storage{}
 	}
-	return Storage{StoredBytes: &s.Bytes, TieredBytes: s.GetTieredBytes(), Partial: s.GetPartial(), Cap: CapOf(s.GetCap())}
+	view := Storage{StoredBytes: &s.Bytes, TieredBytes: s.GetTieredBytes(), Partial: s.GetPartial(), Cap: CapOf(s.GetCap())}
+	if s.GetBytes() > 0 {
+		view.UncompressedBytes = s.GetUncompressedBytes()
+		view.CompressionRatio = math.Round(100*float64(view.UncompressedBytes)/float64(s.GetBytes())) / 100
+	}
+	return view
 }
 
 // Stored formats the size.
@@ -75,6 +85,9 @@ func (s Storage) Stored() string {
 
 // Describe adds the rows of "stream describe".
 func (s Storage) Describe(t *cli.Table) {
+	if s.CompressionRatio > 0 {
+		t.Row("uncompressed", fmt.Sprintf("%s (ratio %.2f)", cli.Size(s.UncompressedBytes), s.CompressionRatio))
+	}
 	t.Row("stored", s.Stored())
 	if s.TieredBytes > 0 {
 		t.Row("of that, tiered", cli.Size(s.TieredBytes))

@@ -44,6 +44,8 @@ type StreamView struct {
 	Distribution   string      `json:"distribution"`
 	Shards         []shardView `json:"shards,omitempty"`
 	captext.Storage
+
+	Compression *compressionView `json:"compression,omitempty"`
 }
 
 type shardView struct {

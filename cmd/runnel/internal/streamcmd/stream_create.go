@@ -46,7 +46,7 @@ A name has 1 to 128 letters, digits, dots, hyphens and underscores.`,
 		name := args[0]
 		err := c.CreateStream(ctx, name, client.StreamSpec{
 			Shards: shards, RetentionHours: int(retention.Hours()), Mode: set.mode, MaxRecordKiB: set.maxRecordKiB,
-			WarmMiBps: max(set.warmMiBps, 0), AutoKeys: set.distribution == "auto",
+			WarmMiBps: max(set.warmMiBps, 0), AutoKeys: set.distribution == "auto", Compression: client.Compression(set.compression),
 		})
 		existed := err != nil && stream.CodeOf(err) == stream.CodeInUse
 		switch {
@@ -63,7 +63,9 @@ A name has 1 to 128 letters, digits, dots, hyphens and underscores.`,
 		if existed {
 			did = "already exists"
 		}
-		return r.Result(viewOf(info), "stream %s %s: %s, %s, retention %d hours", name, did, info.Status, cli.Plural(info.OpenShards, "shard"), info.RetentionHours)
+		view := viewWithCompression(ctx, c, info)
+		return r.Result(view, "stream %s %s: %s, %s, retention %d hours%s",
+			name, did, info.Status, cli.Plural(info.OpenShards, "shard"), info.RetentionHours, set.compressionNote(view))
 	})
 }
 

@@ -29,7 +29,7 @@ func newStreamDescribe(std cli.Stdio) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		view := viewOf(info)
+		view := viewWithCompression(ctx, c, info)
 		stored, _ := c.Caps().GetStreamSize(ctx, &runnelv1.GetStreamSizeRequest{Stream: info.Name}) // an older node has no sizes
 		view.Storage = captext.StorageOf(stored.GetSize())
 		view.AccountCap = captext.CapOf(stored.GetAccountCap())
@@ -61,6 +61,7 @@ func describe(r *remote.Remote, v StreamView) error {
 	}
 	t.Row("distribution", v.Distribution)
 	t.Row("open shards", v.OpenShards)
+	t.Row("compression", v.Compression)
 	v.Describe(t)
 	if err := t.Flush(); err != nil || len(v.Shards) == 0 {
 		return err

@@ -18,6 +18,7 @@ type streamSettings struct {
 	maxRecordKiB int
 	warmMiBps    int
 	distribution string // auto or partition-key
+	compression  string
 }
 
 func (s *streamSettings) add(to *config.Settings) {
@@ -27,6 +28,10 @@ func (s *streamSettings) add(to *config.Settings) {
 	to.Add(config.Setting{
 		Name: "distribution", Usage: "`partition-key|auto`: route records by partition key, or spread them over all shards (on-demand streams only)", Default: "",
 		Parse: cli.OptionalValue(config.OneOf(&s.distribution, "partition-key", "auto")),
+	})
+	to.Add(config.Setting{
+		Name: "compression", Usage: "`default|none|fast|small`: how new records are compressed; default means fast, or none for an encrypted stream", Default: "",
+		Parse: cli.OptionalValue(config.OneOf(&s.compression, "default", "none", "fast", "small")),
 	})
 }
 

@@ -27,6 +27,7 @@ func newStreamUpdate(std cli.Stdio) *cobra.Command {
 		Long: `Change the given settings of a stream and keep the others. Puts and reads continue during the change. Use "runnel
 stream reshard" to change the number of shards.`,
 		Example: `  runnel stream update orders --mode on-demand
+  runnel stream update orders --compression small
   runnel stream update orders --max-record-size 10MiB --retention 168h`,
 		Args: remote.StreamName,
 	}
@@ -38,13 +39,16 @@ stream reshard" to change the number of shards.`,
 		if len(steps) == 0 {
 			return cli.Usage(`specify a setting to change; see "runnel stream update --help"`)
 		}
-		return update(ctx, r, c, args[0], steps)
+		return set.update(ctx, r, c, args[0], steps)
 	})
 }
 
 // steps are the changes, in an order in which each is allowed after those before: some
 // settings are of on-demand streams only.
 func (s *streamSettings) steps(c *client.Client, name string) (steps []func(context.Context) error) {
+	if s.compression != "" { // first, so that nothing changes if the cluster is not finalized
+		steps = append(steps, func(ctx context.Context) error { return c.SetCompression(ctx, name, client.Compression(s.compression)) })
+	}
 	mode := func(ctx context.Context) error { return c.SetMode(ctx, name, s.mode) }
 	if s.mode == client.OnDemand {
 		steps = append(steps, mode)
@@ -65,7 +69,7 @@ func (s *streamSettings) steps(c *client.Client, name string) (steps []func(cont
 }
 
 // update makes one change after the other: while a stream is UPDATING it takes no other.
-func update(ctx context.Context, r *remote.Remote, c *client.Client, name string, steps []func(context.Context) error) error {
+func (s *streamSettings) update(ctx context.Context, r *remote.Remote, c *client.Client, name string, steps []func(context.Context) error) error {
 	for i, step := range steps {
 		if i > 0 {
 			if _, err := waitActive(ctx, r, c, name); err != nil {
@@ -80,5 +84,6 @@ func update(ctx context.Context, r *remote.Remote, c *client.Client, name string
 	if err != nil {
 		return err
 	}
-	return r.Result(viewOf(info), "stream %s: %s, %s, %s", name, info.Mode, cli.Plural(info.OpenShards, "open shard"), info.Status)
+	view := viewWithCompression(ctx, c, info)
+	return r.Result(view, "stream %s: %s, %s, %s%s", name, info.Mode, cli.Plural(info.OpenShards, "open shard"), info.Status, s.compressionNote(view))
 }
