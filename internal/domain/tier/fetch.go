@@ -116,6 +116,7 @@ func (c *Client) fetch(ctx context.Context, s span) ([]*entry, error) {
 		s.CacheMisses += uint64(len(needed) - hits)
 	})
 	if hits == len(needed) {
+		s.from = needed[0].key.part
 		c.readAhead(s)
 	}
 	return needed, nil
@@ -127,6 +128,10 @@ func (c *Client) readAhead(s span) {
 	defer c.mu.Unlock()
 	if c.cache.aheadBytes() < c.cache.window {
 		return // a short request would cost more than it saves
+	}
+	// A window can hold thousands of small pages, so only a read that crosses a step searches it.
+	if step := c.cache.window/32 + 1; s.chunks[s.from].offset/step == s.chunks[s.to-1].end()/step {
+		return
 	}
 	for s.from = s.to; s.from < s.ahead; {
 		next := s.pageOf(s.from).to
