@@ -87,7 +87,7 @@ func (c trio) loseLeader(b *broker.Broker, group uint32) {
 }
 
 func putBytes(ctx context.Context, b *broker.Broker, name string, size int) error {
-	results, err := b.Put(ctx, name, []broker.PutRecord{{PartitionKey: "k", Data: make([]byte, size)}})
+	results, err := b.Put(ctx, name, []broker.PutRecord{{PartitionKey: "k", Data: testenv.Noise("", size)}})
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func TestAwayNodeIsSentWhatItLacks(t *testing.T) {
 		testenv.Eventually(t, "segments are small", func() bool { return c.shrinkSegments(ctx) })
 		c.create(ctx, "s", 1)
 		put := func(size int) bool {
-			r, err := c.nodes[0].Broker().Put(ctx, "s", []broker.PutRecord{{PartitionKey: "k", Data: make([]byte, size)}})
+			r, err := c.nodes[0].Broker().Put(ctx, "s", []broker.PutRecord{{PartitionKey: "k", Data: testenv.Noise("", size)}})
 			return err == nil && r[0].Err == nil
 		}
 		for range 6 {

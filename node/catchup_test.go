@@ -49,7 +49,7 @@ func TestReadyOnceItHasCaughtUp(t *testing.T) {
 		c.create(ctx, "s", 3)
 		c.close(2)
 		for i := range 8 {
-			records := []broker.PutRecord{{PartitionKey: string(rune('a' + i)), Data: make([]byte, 1<<20-1)}}
+			records := []broker.PutRecord{{PartitionKey: string(rune('a' + i)), Data: testenv.Noise("", 1<<20-1)}}
 			testenv.Eventually(t, "the others take a record", func() bool {
 				r, err := c.nodes[0].Broker().Put(ctx, "s", records)
 				return err == nil && r[0].Err == nil

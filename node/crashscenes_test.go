@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
@@ -56,7 +56,7 @@ func (c *crashCluster) putMuch() {
 		if v == nil {
 			continue
 		}
-		text := c.ledger.note(fmt.Sprintf("large%d", rng.Uint64()), strings.Repeat("-", 900<<10))
+		text := c.ledger.note(fmt.Sprintf("large%d", rng.Uint64()), testenv.NoiseText("", 900<<10))
 		ctx, cancel := context.WithTimeout(c.ctx, 5*time.Second)
 		results, err := v.node.Broker().Put(ctx, crashStream, []broker.PutRecord{{PartitionKey: fmt.Sprint(rng.Uint64()), Data: []byte(text)}})
 		cancel()
@@ -137,7 +137,7 @@ func (c *crashCluster) putInVain(n *crashNode) {
 	records := make([]broker.PutRecord, 40)
 	for i := range records {
 		name := fmt.Sprintf("vain%d", rng.Uint64())
-		records[i] = broker.PutRecord{PartitionKey: name, Data: []byte(c.ledger.note(name, strings.Repeat("x", 8<<10)))}
+		records[i] = broker.PutRecord{PartitionKey: name, Data: []byte(c.ledger.note(name, testenv.NoiseText(name, 8<<10)))}
 	}
 	_, _ = n.life.node.Broker().Put(ctx, crashStream, records)
 }

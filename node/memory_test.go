@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -23,7 +24,7 @@ func TestStreamsKeepTheirSharesWhenServicesHoldThePool(t *testing.T) {
 		user := connect()
 		putToEachShard := func() {
 			for _, hashes := range stream.EvenRanges(3) {
-				if _, err := user.Put(ctx, "s", client.Record{PartitionKey: "k", ExplicitHashKey: &hashes.Start, Data: make([]byte, 1e6)}); err != nil {
+				if _, err := user.Put(ctx, "s", client.Record{PartitionKey: "k", ExplicitHashKey: &hashes.Start, Data: testenv.Noise("", 1e6)}); err != nil {
 					t.Fatal(err)
 				}
 			}

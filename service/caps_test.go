@@ -64,7 +64,7 @@ func (u *capUser) setCap(name string, bytes int64, expire bool) {
 func (u *capUser) put(name string, n int) int {
 	u.t.Helper()
 	for i := range n {
-		data := make([]byte, capBytes/capRecords)
+		data := testenv.Noise(fmt.Sprint(u.next), capBytes/capRecords)
 		binary.BigEndian.PutUint32(data, u.next)
 		results, err := u.node.Broker().Put(u.t.Context(), name, []broker.PutRecord{{PartitionKey: fmt.Sprint(u.next), Data: data}})
 		u.must(nil, err)

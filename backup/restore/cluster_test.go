@@ -143,7 +143,7 @@ func (c *cluster) put(ctx context.Context, l *ledger, name, label string, n, siz
 	for i := 0; i < n; i += 20 {
 		batch := make([]client.Record, min(20, n-i))
 		for j := range batch {
-			data := make([]byte, size)
+			data := testenv.Noise(fmt.Sprint(label, i+j), size)
 			copy(data, fmt.Sprintf("%s-%d", label, i+j))
 			batch[j] = client.Record{PartitionKey: fmt.Sprintf("%s-%d", label, i+j), Data: data}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/scrape"
 	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
 )
@@ -64,7 +65,7 @@ func TestEarlyExpiryAlarms(t *testing.T) {
 		})
 		putSix := func() {
 			for range 6 {
-				must(t, `{"n":1,"pad":"`+strings.Repeat("x", recordBytes)+`"}`, words(putOne)...)
+				must(t, `{"n":1,"pad":"`+testenv.NoiseText("", recordBytes)+`"}`, words(putOne)...)
 				time.Sleep(time.Second)
 			}
 		}

@@ -1,9 +1,12 @@
+import { randomBytes } from "node:crypto";
 import { expect, screenshots, test } from "./fixtures";
 
 test("shows a stream's stored size and its cap", async ({ page, startNode }) => {
   const node = await startNode("--quotas", "off");
   await node.cli(["stream", "create", "orders"]);
-  await node.cli(["put", "orders", "--random-key"], { input: `${"x".repeat(512 << 10)}\n`.repeat(4) });
+  // Caps count stored bytes, so these lines of 512 KiB must not compress.
+  const lines = Array.from({ length: 4 }, () => `${randomBytes(384 << 10).toString("base64")}\n`);
+  await node.cli(["put", "orders", "--random-key"], { input: lines.join("") });
   await node.cli(["cap", "stream", "orders", "--size", "1MiB"]);
 
   await page.goto(`${node.url}/_console/streams`);

@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
 	"slices"
 	"strconv"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
@@ -87,7 +87,7 @@ func TestCatchUp(t *testing.T) {
 func (c *cluster) bulk(nodes []int, megabytes int) {
 	c.t.Helper()
 	const batch = 1 << 20
-	data := bytes.Repeat([]byte("0123456789abcdef"), 4096/16)
+	const recordBytes = 4096
 	var left atomic.Int64
 	left.Store(int64(megabytes) << 20 / batch)
 	var writers sync.WaitGroup
@@ -96,9 +96,10 @@ func (c *cluster) bulk(nodes []int, megabytes int) {
 		for range 2 {
 			writers.Go(func() {
 				for left.Add(-1) >= 0 {
-					records := make([]client.Record, batch/len(data))
+					data := testenv.Noise(strconv.Itoa(c.random.IntN(1<<30)), batch)
+					records := make([]client.Record, batch/recordBytes)
 					for i := range records {
-						records[i] = client.Record{PartitionKey: strconv.Itoa(c.random.IntN(1 << 20)), Data: data}
+						records[i] = client.Record{PartitionKey: strconv.Itoa(c.random.IntN(1 << 20)), Data: data[i*recordBytes:][:recordBytes]}
 					}
 					if _, err := cl.PutMany(context.WithoutCancel(c.t.Context()), otherStream, records); err != nil {
 						c.t.Errorf("write a lot: %v", err)

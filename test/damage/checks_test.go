@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/domain/damage"
 	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node/inspect"
 	"github.com/runnel-io/runnel/stream"
@@ -28,7 +29,7 @@ const recordBytes, batchRecords = 600, 10
 func marker(n int) string { return fmt.Sprintf("<record %06d>", n) }
 
 func payload(n int) []byte {
-	return append([]byte(marker(n)), bytes.Repeat([]byte{'a' + byte(n%26)}, recordBytes-len(marker(n)))...)
+	return append([]byte(marker(n)), testenv.Noise(marker(n), recordBytes-len(marker(n)))...)
 }
 
 // records holds the sequence number of each acknowledged record.

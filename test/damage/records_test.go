@@ -294,7 +294,7 @@ func TestLargeRecordsInDamagedTables(t *testing.T) {
 }
 
 func (c *cluster) putLarge() {
-	results, err := c.leader().broker().Put(c.t.Context(), "s", []broker.PutRecord{{PartitionKey: "k", Data: make([]byte, 1<<20-1)}})
+	results, err := c.leader().broker().Put(c.t.Context(), "s", []broker.PutRecord{{PartitionKey: "k", Data: testenv.Noise("", 1<<20-1)}})
 	c.check(err)
 	c.check(results[0].Err)
 }

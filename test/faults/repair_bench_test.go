@@ -4,6 +4,7 @@ package faults
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -87,7 +88,10 @@ func putRate(b *testing.B, c *client.Client, duration time.Duration) float64 {
 	var stored atomic.Int64
 	began := time.Now()
 	for w := range 16 {
-		batch := slices.Repeat([]client.Record{{PartitionKey: string(rune('a' + w)), Data: make([]byte, 1000)}}, 20)
+		batch := make([]client.Record, 20)
+		for i := range batch {
+			batch[i] = client.Record{PartitionKey: string(rune('a' + w)), Data: testenv.Noise(fmt.Sprint(w, i), 1000)}
+		}
 		writers.Go(func() error {
 			for time.Since(began) < duration {
 				results, err := c.PutBatch(b.Context(), streamName, batch)

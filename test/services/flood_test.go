@@ -64,16 +64,20 @@ func startFlood(s *scenario) *flood {
 }
 
 func (f *flood) streams() {
-	data := make([]byte, 500_000)
+	// Noise fills the buffers of replication and the cache. Zeros take their memory only when they are read.
+	zeros := make([]byte, 500_000)
 	for i := range 16 {
-		c := workload.Connect(f.t, f.nodes.Endpoint())
+		c, data := workload.Connect(f.t, f.nodes.Endpoint()), zeros
+		if i%4 > 0 {
+			data = testenv.Noise(fmt.Sprint(i), len(zeros))
+		}
 		f.repeat("put", 1, func() error {
 			_, err := c.Put(f.ctx, floodStream, client.Record{PartitionKey: fmt.Sprint(i), Data: data})
 			return err
 		})
 	}
 	f.repeat("PutRecords", 3, f.request("kinesis", "POST /", "Kinesis_20131202.PutRecords",
-		object{"StreamName": floodStream, "Records": slices.Repeat([]object{{"PartitionKey": "k", "Data": data}}, 8)}))
+		object{"StreamName": floodStream, "Records": slices.Repeat([]object{{"PartitionKey": "k", "Data": zeros}}, 8)}))
 	iterator, err := f.client.Iterator(f.ctx, floodStream, firstShard, client.Horizon())
 	f.check(err)
 	f.repeat("GetRecords", 8, f.request("kinesis", "POST /", "Kinesis_20131202.GetRecords", object{"ShardIterator": iterator}))

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 
 	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // fullDisk lets an outage last until a node's disk is full. It mounts a tmpfs, so it needs root.
@@ -25,7 +26,7 @@ func (s *scenario) fullDisk(t *testing.T) {
 	s.store.down.Store(true)
 	defer s.store.down.Store(false)
 	c.put(t, h, 120) // beyond --tier-local-size
-	api, filler := c.kinesis(h.region), &kinesis.PutRecordInput{StreamName: &h.name, PartitionKey: new("k"), Data: make([]byte, 1e6)}
+	api, filler := c.kinesis(h.region), &kinesis.PutRecordInput{StreamName: &h.name, PartitionKey: new("k"), Data: testenv.Noise("", 1e6)}
 	accepted := len(h.acked)
 	failsWith(t, "a put", "disk", func() error {
 		for range 1000 {
