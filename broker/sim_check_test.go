@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -22,6 +23,7 @@ type simRegister struct {
 	places  map[simPlace]uint64
 	floors  map[simShard]stream.Position // the highest that was acknowledged
 	kept    map[string]simRetention      // by stream
+	forms   map[simShard]blockmix.Counts
 	acks    int
 	reads   int
 	near    int // times that a replica told a subscriber all it had
@@ -52,6 +54,7 @@ type simRecord struct {
 
 func newSimRegister() *simRegister {
 	r := &simRegister{places: map[simPlace]uint64{}, floors: map[simShard]stream.Position{}, kept: map[string]simRetention{}}
+	r.forms = map[simShard]blockmix.Counts{}
 	for _, name := range simStreams {
 		r.kept[name] = simDefaultRetention()
 	}

@@ -21,7 +21,7 @@ func (w *simWorld) follow(anyReplica bool) {
 		name := simStreams[rng.IntN(len(simStreams))]
 		shards, _, err := b.ListShards(ctx, name, ShardFilter{}, -1, 20_000)
 		if err == nil && !v.dead.Load() {
-			var terms Terms
+			terms := Terms{AcceptCompressed: rng.IntN(2) == 0}
 			if anyReplica {
 				terms.MaxStale = time.Duration(1+rng.IntN(5)) * time.Second
 			}
@@ -58,6 +58,9 @@ func (w *simWorld) subscribe(ctx context.Context, rng *rand.Rand, v *simLife, b 
 		}
 		if err != nil {
 			e = sub.Idle()
+		}
+		if terms.AcceptCompressed {
+			w.register.expand(shard, e.Blocks)
 		}
 		for st, r := range e.Records() {
 			if got[st.Sequence.Position] {

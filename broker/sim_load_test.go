@@ -96,7 +96,7 @@ func (w *simWorld) readShard(ctx context.Context, v *simLife, b *Broker, name st
 	}
 	var last stream.Sequence
 	for token != "" {
-		res, err := b.Read(ctx, token, 1000)
+		res, err := w.readOnce(ctx, v, b, simShard{name, sh.ID.Index}, token)
 		if err != nil {
 			return nil, err
 		}
@@ -131,6 +131,16 @@ func (w *simWorld) readShard(ctx context.Context, v *simLife, b *Broker, name st
 	defer w.register.mu.Unlock()
 	w.register.reads++
 	return got, nil
+}
+
+// readOnce accepts compressed blocks at every other node.
+func (w *simWorld) readOnce(ctx context.Context, v *simLife, b *Broker, shard simShard, token string) (ReadResult, error) {
+	if v.node.id[15]%2 == 0 {
+		return b.Read(ctx, token, 1000)
+	}
+	res, err := b.ReadCompressed(ctx, token, 1000, stream.MaxReadBytes)
+	w.register.expand(shard, res.Blocks)
+	return res, err
 }
 
 // change reshards streams until the world is calm.

@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/internal/domain/tier"
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
@@ -86,7 +87,7 @@ func (n *simNode) start(ctx context.Context) error {
 		Now: n.now, elapsed: func() time.Duration { return n.w.now().Sub(n.w.begun) }, trusted: func() bool { return true },
 		trimEvery: time.Second, cleanupEvery: 5 * time.Second, TierLocalBytes: localBytes,
 		TailCacheBytes: 1 << 20, Packing: simPacking[int(n.id[15])%len(simPacking)],
-	}, Deps{Store: v.store, Host: v.host, Tier: v.tier, Peers: simPeers{v}, OnCorrupt: v.brokenIn, Logger: n.w.logger.With("node", n.id[15:])})
+	}, Deps{Store: v.store, Host: v.host, Keys: n.w.keys, Tier: v.tier, Peers: simPeers{v}, OnCorrupt: v.brokenIn, Logger: n.w.logger.With("node", n.id[15:])})
 	if err != nil {
 		return err
 	}
@@ -251,7 +252,11 @@ func (p simPeer) Call(ctx context.Context, method string, request []byte) ([]byt
 // payload is what a numbered record holds.
 func payload(number uint64) []byte {
 	rng := rand.New(rand.NewPCG(number, 7))
-	data := make([]byte, 8+rng.IntN(300))
+	size := 8 + rng.IntN(300)
+	if rng.IntN(8) == 0 {
+		size += blockmix.RecordBytes
+	}
+	data := make([]byte, size)
 	for i := range data {
 		data[i] = byte(number >> (8 * (i % 8)))
 	}

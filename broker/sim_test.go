@@ -17,8 +17,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/internal/testkit/seeded"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage"
@@ -102,6 +104,7 @@ type simTally struct {
 	Compared                           int // states of two replicas at the same index
 	Once, Doubted                      int // batches that were stored once; of which that was in doubt
 	Partial                            int // snapshots that were installed and had left out closed segments
+	Forms                              simForms
 }
 
 func (y *simTally) add(o simTally) {
@@ -129,6 +132,7 @@ func (y *simTally) add(o simTally) {
 	y.Once += o.Once
 	y.Doubted += o.Doubted
 	y.Partial += o.Partial
+	y.Forms.add(o.Forms)
 }
 
 // few faults more may come to nothing than a tenth: by chance in a short run.
@@ -136,6 +140,7 @@ const few = 4
 
 // check fails a run that proves nothing.
 func (y *simTally) check(t *testing.T) {
+	y.Forms.check(t, y.Partitions/simPartitions)
 	cuts := y.Partitions + y.Cuts + y.AllCuts
 	faults := cuts + y.Jumps + y.Dozes
 	if effective := y.Harmed + y.Struck + y.Misled + y.Expired; 10*(effective+few) < 9*faults {
@@ -179,6 +184,7 @@ type simWorld struct {
 	upgrade    simUpgrade    // of the goroutine that makes the faults
 	dozes      []simDoze     // whose effect was not seen yet
 	tier       *simTier      // nil without tiered storage
+	keys       *keyring.Ring
 	slept      atomic.Int64
 	partial    atomic.Int64
 	history    *simHistory
@@ -204,6 +210,7 @@ func newSimWorld(t *testing.T, seed uint64, disk func(storage.FS) storage.FS) *s
 		t: t, rng: rand.New(rand.NewPCG(seed, 1)), seeds: rand.New(rand.NewPCG(seed, 2)),
 		register: newSimRegister(), consumers: newSimConsumers(), states: newSimStates(), due: map[simSegment]bool{}, history: &simHistory{}, disk: disk, begun: time.Now(),
 	}
+	w.keys = blockmix.Keys(t)
 	w.logger = slog.New(slog.NewTextHandler(&w.log, nil))
 	if w.rng.IntN(2) == 0 { // who was away for long gets a snapshot
 		w.truncation = raftlog.Truncation{Trailing: 20, Threshold: 40, Interval: time.Second, Grace: 2 * time.Second}
@@ -251,6 +258,9 @@ func (w *simWorld) run(seed uint64) (simTally, *simHistory, error) {
 		w.load.Go(w.keep)
 		w.load.Go(w.come)
 		w.load.Go(w.come)
+		for _, name := range simStreams[1:] { // the first keeps the default
+			w.load.Go(func() { w.changeForms(name) })
+		}
 		if len(w.living()) > simVoters {
 			w.load.Go(w.move)
 		}
@@ -267,6 +277,7 @@ func (w *simWorld) run(seed uint64) (simTally, *simHistory, error) {
 	w.tally.Moved, w.tally.Replaced = w.register.moves, w.register.replaced
 	w.tally.Near, w.tally.Partial = w.register.near, int(w.partial.Load())
 	w.tally.Trimmed, w.tally.Compared = w.states.trims, w.states.compared
+	w.tally.Forms = w.register.seenForms()
 	w.tally.Once, w.tally.Doubted = w.register.once, w.register.doubted
 	w.tally.Acknowledged, w.tally.Read, w.tally.Changed = w.register.acks, w.register.reads, w.register.changes
 	if err = errors.Join(w.register.errors(), err); err != nil {

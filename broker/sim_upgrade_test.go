@@ -34,6 +34,9 @@ func (w *simWorld) upgradeAt(partition int) error {
 			return fmt.Errorf("group %d uses the indexed layout before the cluster is finalized", id)
 		}
 	}
+	if seen := w.register.seenForms(); seen != (simForms{}) {
+		return fmt.Errorf("blocks are compressed before the cluster is finalized: %+v", seen)
+	}
 	w.upgrade.supports = metadata.ProgramVersion
 	if err := w.cutPower(true); err != nil {
 		return err

@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/domain/damage"
 	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node/inspect"
@@ -28,7 +29,13 @@ const recordBytes, batchRecords = 600, 10
 
 func marker(n int) string { return fmt.Sprintf("<record %06d>", n) }
 
+// Records before firstCompressible do not compress, so their markers can be found in files.
+const firstCompressible = 1_000_000
+
 func payload(n int) []byte {
+	if n >= firstCompressible {
+		return blockmix.Data(marker(n), blockmix.RecordBytes)
+	}
 	return append([]byte(marker(n)), testenv.Noise(marker(n), recordBytes-len(marker(n)))...)
 }
 
