@@ -54,6 +54,7 @@ func (m *Machine) readWithin(ctx context.Context, id stream.ShardID, l limit) (b
 	if s.LastArrivalMs < l.floorMs {
 		return nil, s.LastPosition + 1, nil
 	}
+	l.recordBytes = int(s.Bytes / max(s.Records, 1))
 	if blocks, err = m.read(ctx, id, l); err != nil {
 		return nil, l.from, err
 	}
@@ -135,6 +136,7 @@ type limit struct {
 	open           openRun         // as it was then
 	floorMs        int64
 	records, bytes int
+	recordBytes    int  // expected for each record: the shard's average, and then that of the last block
 	packs          int  // from the store, in the layout before version 5
 	lookup         bool // the read is short and not part of a replay
 }
@@ -148,6 +150,7 @@ func (l *limit) full(b stream.Block) bool {
 	}
 	l.records -= n
 	l.bytes -= int(h.Bytes)
+	l.recordBytes = int(h.Bytes) / int(max(h.Count, 1))
 	return l.records <= 0 || l.bytes <= 0
 }
 

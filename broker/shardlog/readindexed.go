@@ -106,15 +106,16 @@ func locate(packs []inPack, i int) replay.Location {
 	return replay.Location{Pack: b.at, First: blockFirst(packs, i), Last: b.at + stream.Position(b.end) - 1, Offset: b.offset, Size: b.size}
 }
 
-// wanted returns the first blocks of [i, end) that the read has room for, and at least one. It
-// overestimates the records in sealed blocks, so the read may have room for more afterwards.
+// wanted returns the first blocks of [i, end) that the read has room for, and at least one. The list
+// has only stored sizes, so this is an estimate, and the read may have room for fewer or more.
 func (l *limit) wanted(packs []inPack, i, end int) []replay.Location {
 	all := make([]replay.Location, 0, max(1, min(end-i, l.records, l.bytes/int(packs[i].size)+1)))
 	for records, bytes := l.records, l.bytes; i < end && (len(all) == 0 || records > 0 && bytes > 0); i++ {
 		at := locate(packs, i)
 		all = append(all, at)
 		records -= int(at.Last - max(at.First, l.from) + 1)
-		bytes -= int(at.Size) - stream.BlockOverhead - int(at.Last-at.First+1)*stream.BlockRecordOverhead
+		count := int(at.Last - at.First + 1)
+		bytes -= max(int(at.Size)-stream.BlockOverhead-count*stream.BlockRecordOverhead, count*l.recordBytes)
 	}
 	return all
 }
