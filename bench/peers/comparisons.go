@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"path/filepath"
 	"slices"
 )
@@ -114,15 +113,15 @@ var suites = [][]load{
 }
 
 // contenders returns the systems in the order of the tables. program is Runnel's; the others are
-// below dir, where install.sh has put them. If nats is set, JetStream gets its batches in that way.
+// below dir, where install.sh has put them. JetStream gets its batches in the way of nats.
 func contenders(program, dir string, nats natsWay) []contender {
 	var (
 		three    = &runnel{program: program, nodes: replicas}
 		strict   = &runnel{program: program, nodes: replicas, strict: true}
 		one      = &runnel{program: program, nodes: 1}
 		brokers  = &kafka{jars: filepath.Join(dir, "kafka"), partitions: replicas}
-		jet      = &jetStream{program: filepath.Join(dir, "nats-server"), way: cmp.Or(nats, atomically)}
-		jetSync  = &jetStream{program: jet.program, way: cmp.Or(nats, atomically), syncs: true}
+		jet      = &jetStream{program: filepath.Join(dir, "nats-server"), way: nats}
+		jetSync  = &jetStream{program: jet.program, way: nats, syncs: true}
 		emulator = &kinesalite{script: filepath.Join(dir, "npm", "node_modules", "kinesalite", "cli.js")}
 
 		live          = []load{batchJSON, batch, single, fanOut, fanOutLatency, fanOutLight}
@@ -131,7 +130,7 @@ func contenders(program, dir string, nats natsWay) []contender {
 	)
 	return []contender{
 		{name: runnelThree, system: three, loads: liveAndReplay, more: []load{large, replayWideJSON, replay, replayWide, queue10, queue100, queueLatency}},
-		{name: runnelOnce, system: three, variant: variant{produces: true}, more: []load{batchJSON, batch}},
+		{name: runnelOnce, system: three, variant: variant{produces: true}, more: []load{batchJSON, batch, fanOut}},
 		{name: runnelStrict, system: strict, loads: []load{putRecordsJSON, putRecords}},
 		{name: kafkaDefault, system: brokers, loads: liveAndReplay, more: []load{large, replayWideJSON, replay, replayWide}},
 		{name: jetDefault, system: jet, loads: live, more: []load{large, replayJSON, replay}},

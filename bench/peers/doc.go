@@ -12,6 +12,8 @@
 //   - The queue loads time receiving and acknowledging, with every acknowledgement confirmed.
 //   - The PutRecords loads run on a cluster with --auth strict, after each node has rejected a wrong secret key.
 //
+// The other systems of a comparison stay up while one is measured. The output says how much CPU time they used.
+//
 // To see where Runnel spends its CPU time:
 //
 //	bin/peers/peers -only batch-json -systems "Runnel, 3 nodes" -rounds 1 -profiles bin/profiles

@@ -56,7 +56,7 @@ func (t *turn) fanOut(ctx context.Context, l load) ([]sample, error) {
 func halfLoad(all []sample, l load, system string, round int) float64 {
 	var ours, peer, own float64
 	for _, s := range all {
-		if s.Load != fanOut.name || s.Round != round {
+		if s.Load != fanOut.name || s.Round != round || s.System == runnelOnce {
 			continue
 		}
 		sustained := s.recordRate(fanOut) / float64(fanOut.subscribers)

@@ -40,7 +40,7 @@ func (k *kafka) setup(v variant) string {
 		version, k.partitions, syncing)
 }
 
-// minWarmUp is long because three JVMs that share two cores run at half speed after 10 s.
+// minWarmUp is long because the compilers of three JVMs share the cores with the load.
 func (k *kafka) minWarmUp() (first, later time.Duration) { return 25 * time.Second, 10 * time.Second }
 
 const kafkaConfig = `process.roles=broker,controller

@@ -36,6 +36,15 @@ func (l load) queues() bool { return l.receivers > 0 }
 
 func (l load) waits() bool { return l.batch == 1 }
 
+// duration returns how long to measure. Delivery ends with more than a second of waiting for the last file,
+// which would distort a short measurement.
+func (l load) duration(usual time.Duration) time.Duration {
+	if l.files {
+		return 3 * usual
+	}
+	return usual
+}
+
 // source returns new records for the load.
 func (l load) source() *harness.Source {
 	if l.events {

@@ -40,14 +40,14 @@ func parseOptions(args []string) (o options, err error) {
 	flags.StringVar(&o.loads, "only", "", "comma-separated `LOADS` to run (default all): "+strings.Join(loadNames(), ", ")+"; put-records includes get-records")
 	flags.StringVar(&o.systems, "systems", "", "semicolon-separated `NAMES` of the systems to run (default all): "+strings.Join(systemNames(), "; "))
 	flags.IntVar(&o.rounds, "rounds", 5, "`COUNT` of rounds, each of which runs every system once; 0 only prints the samples in -results")
-	flags.DurationVar(&o.length, "length", 5*time.Second, "`DURATION` of each measurement")
+	flags.DurationVar(&o.length, "length", 5*time.Second, "`DURATION` of each measurement; delivery to files runs three times as long")
 	flags.DurationVar(&o.warm, "warm", 3*time.Second, "minimum `DURATION` of each warm-up, which lasts until the rate stops rising; Kafka and kinesalite have a longer minimum in their first round")
 	flags.DurationVar(&o.warmMax, "warm-max", time.Minute, "maximum `DURATION` of each warm-up; overrides every minimum")
 	flags.UintVar(&o.fanOutRate, "fanout-rate", 0, "`RECORDS` to put per second in fanout-latency and fanout-light (default half of a rate that the fanout load measures)")
 	flags.StringVar(&o.profiles, "profiles", "", "save CPU profiles of Runnel's nodes and of this client below `DIR`, for each measurement of Runnel; profiling lowers the rates")
 	flags.StringVar(&o.results, "results", "", "JSON `FILE` to add the samples to; its existing samples are included in the tables")
 	flags.StringVar(&o.markdown, "markdown", "", "also write the results to `FILE` as Markdown")
-	flags.StringVar(&o.nats, "nats", "", "JetStream batch publishing `MODE`: async, fast or atomic (default atomic)")
+	flags.StringVar(&o.nats, "nats", string(atomically), "JetStream batch publishing `MODE`: async, fast or atomic")
 	flags.IntVar(&o.fill, "fill", 1000, "`MEGABYTES` of records that a replay reads, and the largest backlog of a queue")
 	flags.BoolVar(&o.quick, "quick", false, fmt.Sprintf("run only the main comparisons of puts, fan-out, replay and delivery; sets the defaults %q", quickDefaults))
 	if err = flags.Parse(args); err == nil && o.quick {
@@ -69,7 +69,7 @@ func (o options) validate() error {
 		return fmt.Errorf("-length must be positive, not %v", o.length)
 	case paced && o.fanOutRate == 0 && !slices.Contains(loads, fanOut.name):
 		return errors.New("measuring fan-out latency needs a rate: add fanout to -only, or set -fanout-rate")
-	case o.nats != "" && !slices.Contains([]natsWay{asynchronously, fastIngest, atomically}, natsWay(o.nats)):
+	case !slices.Contains([]natsWay{asynchronously, fastIngest, atomically}, natsWay(o.nats)):
 		return fmt.Errorf("-nats must be async, fast or atomic, not %q", o.nats)
 	}
 	return errors.Join(checkNames("-only", loads, loadNames()), checkNames("-systems", split(o.systems, ";"), systemNames()))

@@ -17,7 +17,7 @@ import (
 )
 
 // profile starts CPU profiles of Runnel's nodes and of this process, if -profiles is set. A node needs the
-// duration in advance, so its profile covers -length even if the measurement is shorter or longer.
+// duration in advance, so its profile covers the planned time even if the measurement is shorter or longer.
 func (t *turn) profile(ctx context.Context, l load) (save func() error, err error) {
 	r, isRunnel := t.system.(*runnel)
 	if t.profiles == "" || !isRunnel {
@@ -37,7 +37,7 @@ func (t *turn) profile(ctx context.Context, l load) (save func() error, err erro
 	var nodes errgroup.Group
 	for i, addr := range r.running.Admin {
 		nodes.Go(func() error {
-			profile, err := harness.Get(ctx, addr, fmt.Sprint("/debug/pprof/profile?seconds=", math.Ceil(t.length.Seconds())))
+			profile, err := harness.Get(ctx, addr, fmt.Sprint("/debug/pprof/profile?seconds=", math.Ceil(l.duration(t.length).Seconds())))
 			if err != nil {
 				return err
 			}

@@ -12,6 +12,12 @@ import (
 // warmUpShare is the fraction of a replay's data that its warm-up uses, as a divisor.
 const warmUpShare = 4
 
+// padding is put into another topic after the records of a replay, to push them out of the servers' own
+// caches. A Runnel node keeps its newest 64 MiB, which hold about 250 MB of compressed JSON.
+var padding = load{name: "padding", callers: 16, batch: 500, size: 1 << 10}
+
+const paddingBytes = 128 << 20
+
 // replay measures how fast a topic is read from its start.
 //
 // Every system gets the same records in the same number of partitions, and starts with none of its
@@ -29,12 +35,17 @@ func (t *turn) replay(ctx context.Context, l load) ([]sample, error) {
 		return nil, err
 	}
 	return t.with(ctx, l, func(to topic) ([]sample, error) {
-		put, err := t.fillCold(ctx, l, to, t.fill)
+		put, err := l.fill(ctx, to, t.fill)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("fill: %w", err)
 		}
-		read, err := t.account(ctx, l, func() (harness.Outcome, error) { return readBack(ctx, to, put) })
-		return []sample{read}, err
+		return t.with(ctx, padding, func(newer topic) ([]sample, error) {
+			if _, err := t.fillCold(ctx, padding, newer, paddingBytes); err != nil {
+				return nil, err
+			}
+			read, err := t.account(ctx, l, func() (harness.Outcome, error) { return readBack(ctx, to, put) })
+			return []sample{read}, err
+		})
 	})
 }
 

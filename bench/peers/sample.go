@@ -27,8 +27,10 @@ type sample struct {
 	Written int64   `json:"writtenBytes"`
 	Read    int64   `json:"readBytes"`            // from the disk
 	Entry   int     `json:"entryBytes,omitempty"` // the mean size of Runnel's log entries, which the bare loop writes too
-	WarmUp  float64 `json:"warmUpSeconds,omitempty"`
-	Capped  bool    `json:"warmUpCapped,omitempty"`
+
+	WarmUp float64   `json:"warmUpSeconds,omitempty"`
+	Capped bool      `json:"warmUpCapped,omitempty"`
+	Steps  []float64 `json:"warmUpSteps,omitempty"` // records per second; at a fixed rate, 1 / median latency
 }
 
 func newSample(o harness.Outcome, l load, system string, round int) sample {
@@ -78,7 +80,7 @@ func (t *turn) account(ctx context.Context, l load, do func() (harness.Outcome, 
 	s, used := newSample(o, l, t.name, t.round), after.Since(before)
 	s.CPU, s.LoadCPU, s.IdleCPU = used.CPU.Seconds(), (ownAfter - ownBefore).Seconds(), (idleAfter - idleBefore).Seconds()
 	s.Read, s.Written = used.Read, max(0, used.Written-used.Canceled+logAfter.unflushed-logBefore.unflushed)
-	s.WarmUp, s.Capped = t.warmUp.Took.Seconds(), t.warmUp.Capped
+	s.WarmUp, s.Capped, s.Steps = t.warmUp.Took.Seconds(), t.warmUp.Capped, t.warmUpSteps
 	if entries := logAfter.entries - logBefore.entries; entries > 0 {
 		s.Entry = int((logAfter.bytes - logBefore.bytes) / entries)
 	}

@@ -33,6 +33,9 @@ func (r *results) table(l load) harness.Table {
 			name, fmt.Sprintf("%s (%s to %s)", figures.Grouped(rate.Median), figures.Grouped(rate.Min), figures.Grouped(rate.Max)),
 			fmt.Sprintf("%.1f", spreadIn(own, sample.rate).Median/1e6), ratiosOf(ours, own, sample.rate).String(), "", "", "", "",
 		}
+		if len(ours) == 0 {
+			row[3] = ""
+		}
 		if name != bareLoop {
 			row[4], row[5], row[6], row[7] = waits(own), costs(own), diskBytes(own), warmUps(own)
 		}

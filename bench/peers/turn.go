@@ -14,15 +14,17 @@ type turn struct {
 	*rounds
 	contender
 	*cluster
-	round  int
-	warmUp harness.Warmed
+	round int
+
+	warmUp      harness.Warmed
+	warmUpSteps []float64
 }
 
 // turnTimeout is the time that a turn may take beyond its warm-up and measurement.
 const turnTimeout = 10 * time.Minute
 
 func (t *turn) take(ctx context.Context, l load) ([]sample, error) {
-	ctx, cancel := context.WithTimeout(ctx, turnTimeout+t.warmMax+2*t.length)
+	ctx, cancel := context.WithTimeout(ctx, turnTimeout+t.warmMax+2*l.duration(t.length))
 	defer cancel()
 	l.variant = t.variant
 	switch {
@@ -61,7 +63,16 @@ func (t *turn) warmWith(l load, step func() (harness.Outcome, error)) (err error
 			w.Min = max(w.Min, first)
 		}
 	}
-	if t.warmUp, err = w.Run(step); err != nil {
+	t.warmUp, err = w.Run(func() (float64, error) {
+		o, err := step()
+		speed := o.Rate()
+		if l.paced { // The rate is fixed, so the warm-up lasts until the latency stops falling.
+			speed = 1 / o.Latencies.At(0.5).Seconds()
+		}
+		t.warmUpSteps = append(t.warmUpSteps, speed)
+		return speed, err
+	})
+	if err != nil {
 		return fmt.Errorf("warm up: %w", err)
 	}
 	if w.Known == 0 {
@@ -89,7 +100,7 @@ func (t *turn) measurePuts(ctx context.Context, l load, to topic, src *harness.S
 		return nil, err
 	}
 	stored, err := t.account(ctx, l, func() (harness.Outcome, error) {
-		o, err := l.run(ctx, to, src, t.length)
+		o, err := l.run(ctx, to, src, l.duration(t.length))
 		put.Add(o.Tally)
 		return o, err
 	})
@@ -100,7 +111,7 @@ func (t *turn) measurePuts(ctx context.Context, l load, to topic, src *harness.S
 		_, err := readBack(ctx, to, put.Tally)
 		return []sample{stored}, err
 	}
-	t.warmUp = harness.Warmed{} // Only the puts had one.
+	t.warmUp, t.warmUpSteps = harness.Warmed{}, nil // Only the puts had one.
 	read, err := t.account(ctx, getRecords, func() (harness.Outcome, error) { return readBack(ctx, to, put.Tally) })
 	return []sample{stored, read}, err
 }

@@ -12,26 +12,27 @@ type WarmUp struct {
 // Warmed is the result of a warm-up.
 type Warmed struct {
 	Took   time.Duration
-	Rate   float64 // records per second in the last steps
+	Rate   float64 // the mean of the last steps
 	Capped bool    // Max ended the warm-up, so the rate may still have been rising
 }
 
 // steadyWithin is the factor by which rates may differ and still count as equal.
 const steadyWithin = 1.03
 
-// Run calls step at least once. A step should last about a second.
-func (w WarmUp) Run(step func() (Outcome, error)) (Warmed, error) {
+// Run calls step at least once. A step should last about a second, and returns its rate or another figure
+// that rises as the system gets faster.
+func (w WarmUp) Run(step func() (float64, error)) (Warmed, error) {
 	var rates []float64
 	for begun := time.Now(); ; {
-		o, err := step()
+		rate, err := step()
 		if err != nil {
 			return Warmed{}, err
 		}
-		rates = append(rates, o.Rate())
+		rates = append(rates, rate)
 		split := max(0, len(rates)-w.Window)
 		result := Warmed{Took: time.Since(begun), Rate: mean(rates[split:])}
 		flat := split >= w.Window && result.Rate <= steadyWithin*mean(rates[split-w.Window:split])
-		regained := w.Known > 0 && o.Rate()*steadyWithin >= w.Known
+		regained := w.Known > 0 && rate*steadyWithin >= w.Known
 		if (flat || regained) && result.Took >= w.Min {
 			return result, nil
 		}

@@ -10,23 +10,23 @@ func TestWarmUpEndsWhenTheRateStopsRising(t *testing.T) {
 	const s = time.Second
 	for name, c := range map[string]struct {
 		warmUp WarmUp
-		rates  []int64 // the last one repeats
+		rates  []float64 // the last one repeats
 		want   Warmed
 	}{
-		"steady":                 {WarmUp{Max: 60 * s}, []int64{50}, Warmed{4 * s, 50, false}},
-		"rising, with a dip":     {WarmUp{Max: 60 * s}, []int64{10, 20, 30, 25, 40, 50}, Warmed{9 * s, 50, false}},
-		"jump within the floor":  {WarmUp{Min: 6 * s, Max: 60 * s}, []int64{10, 10, 10, 10, 10, 50}, Warmed{9 * s, 50, false}},
-		"capped below the floor": {WarmUp{Min: 25 * s, Max: 3 * s}, []int64{10, 20, 30}, Warmed{3 * s, 25, true}},
-		"known rate regained":    {WarmUp{Max: 60 * s, Known: 50}, []int64{30, 50}, Warmed{2 * s, 40, false}},
-		"known rate missed":      {WarmUp{Max: 60 * s, Known: 90}, []int64{50}, Warmed{4 * s, 50, false}},
+		"steady":                 {WarmUp{Max: 60 * s}, []float64{50}, Warmed{4 * s, 50, false}},
+		"rising, with a dip":     {WarmUp{Max: 60 * s}, []float64{10, 20, 30, 25, 40, 50}, Warmed{9 * s, 50, false}},
+		"jump within the floor":  {WarmUp{Min: 6 * s, Max: 60 * s}, []float64{10, 10, 10, 10, 10, 50}, Warmed{9 * s, 50, false}},
+		"capped below the floor": {WarmUp{Min: 25 * s, Max: 3 * s}, []float64{10, 20, 30}, Warmed{3 * s, 25, true}},
+		"known rate regained":    {WarmUp{Max: 60 * s, Known: 50}, []float64{30, 50}, Warmed{2 * s, 40, false}},
+		"known rate missed":      {WarmUp{Max: 60 * s, Known: 90}, []float64{50}, Warmed{4 * s, 50, false}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			steps := 0
 			c.warmUp.Window = 2
-			got, err := c.warmUp.Run(func() (Outcome, error) {
+			got, err := c.warmUp.Run(func() (float64, error) {
 				time.Sleep(s)
 				steps++
-				return Outcome{Tally: Tally{Records: c.rates[min(steps, len(c.rates))-1]}, Took: s}, nil
+				return c.rates[min(steps, len(c.rates))-1], nil
 			})
 			if err != nil || got != c.want {
 				t.Errorf("%s: got %+v, %v; want %+v", name, got, err, c.want)
