@@ -125,6 +125,10 @@ func (b *Broker) Put(ctx context.Context, name string, records []PutRecord) ([]P
 	return results, err
 }
 
+// PutCodec returns the number of the codec that compresses a stream's new records, as in
+// PutStreamResponse.codec. It returns 0 if there is none, or if this node does not know the stream.
+func (b *Broker) PutCodec(name string) uint32 { return uint32(b.ingest.Codec(name)) }
+
 // Place is a reader's next position in a shard.
 type Place = fetch.Place
 

@@ -78,7 +78,7 @@ func (l *lane) putOne(ctx context.Context, name string, e *wire.PutEntry, deadli
 func (l *lane) putAlone(ctx context.Context, name string, e *wire.PutEntry, size int) (stream.Sequence, error) {
 	buf := buffers.Get(size)
 	*buf = wire.AppendEntry(*buf, e)
-	c, err := l.begin(ctx, name, nil, buf, 1)
+	c, err := l.begin(ctx, name, nil, buf, 1, nil)
 	if err != nil {
 		return stream.Sequence{}, err
 	}
@@ -114,13 +114,17 @@ func (l *lane) share(ctx context.Context, name string, e *wire.PutEntry, w *wait
 	return nil
 }
 
-// begin queues the entries as one message.
-func (l *lane) begin(ctx context.Context, name string, once *stream.Once, entries *[]byte, count int) (*call, error) {
+// begin queues the entries as one message. Compressed entries name the session whose server accepts
+// them: the next session may reach an older server.
+func (l *lane) begin(ctx context.Context, name string, once *stream.Once, entries *[]byte, count int, only *session) (*call, error) {
 	trace := traceOf(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
 		return nil, l.refusal()
+	}
+	if only != nil && only != l.session {
+		return nil, stream.Errorf(stream.CodeUnavailable, "the put stream has ended")
 	}
 	c := l.newCall(name, entries)
 	c.once, c.trace, c.count, c.many = once, trace, count, l.waiters.Get().(*waiter)

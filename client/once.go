@@ -25,26 +25,18 @@ func (c *Client) PutOnce(ctx context.Context, name string, once stream.Once, rec
 	if err != nil || len(records) == 0 {
 		return nil, err
 	}
-	entries := make([]wire.PutEntry, len(records))
+	entries, all := make([]wire.PutEntry, len(records)), make([]int, len(records))
 	for i := range records {
 		if err := records[i].Check(); err != nil {
 			return nil, err
 		}
-		entries[i] = entry(&records[i])
+		entries[i], all[i] = entry(&records[i]), i
 	}
 	l := c.laneOf(name, &entries[0])
-	size := 0
-	for i := range entries {
-		size += wire.EntrySize(&entries[i])
-	}
-	buf := buffers.Get(size)
-	for i := range entries {
-		*buf = wire.AppendEntry(*buf, &entries[i])
-	}
 	var results []PutResult
 	err = c.onlyAttempt(ctx, bytes, func(ctx context.Context) error {
 		ctx, done := c.cfg.hooks.begin(ctx, Call{Method: "Put", Stream: name, Records: len(records), Bytes: bytes})
-		sent, err := l.begin(ctx, name, &once, buf, len(entries))
+		sent, err := l.enqueue(ctx, &outgoing{stream: name, once: &once, records: records, entries: entries}, all)
 		var got []wire.PutResult
 		if err == nil {
 			got, err = l.await(ctx, sent)

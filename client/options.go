@@ -22,6 +22,7 @@ type config struct {
 	attemptTimeout time.Duration
 	retry          RetryPolicy
 	retryUnknown   bool
+	compressPuts   bool
 	hooks          hooks
 	silence        time.Duration // see Subscription.receive
 }
@@ -62,6 +63,12 @@ func WithConnections(n int) Option { return func(o *config) { o.connections = n 
 // load balancer or proxy. By default, the client discovers all nodes and contacts each shard's
 // leader directly if it is reachable.
 func WithGivenNodes() Option { return func(o *config) { o.given = true } }
+
+// WithCompressedPuts compresses the batches of PutMany, PutBatch, PutOnce and package producer before
+// they are sent, if the node accepts that and the stream is compressed. Use it to save bandwidth, or to
+// move the work of compressing from the nodes to the client. Readers see no difference. By default, the
+// client sends records as they are, and the shard's leader compresses them.
+func WithCompressedPuts() Option { return func(o *config) { o.compressPuts = true } }
 
 // WithTimeout sets the total timeout, including retries, of calls whose context has no deadline. It
 // does not limit the lifetime of subscriptions. The default is 30 s; 0 disables the timeout.

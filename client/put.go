@@ -203,22 +203,14 @@ type part struct {
 // send puts some of the records once: each leader gets its own in one message, all at
 // the same time. The error is that of a message that failed as a whole.
 func (c *Client) send(ctx context.Context, name string, records []Record, which []int, results []PutResult) error {
-	entries, size := make([]wire.PutEntry, len(records)), 0
+	o := outgoing{stream: name, records: records, entries: make([]wire.PutEntry, len(records)), shards: c.routing.mapOf(name)}
 	for _, i := range which {
-		entries[i] = entry(&records[i])
+		o.entries[i] = entry(&records[i])
 	}
-	parts := c.split(name, entries, which)
+	parts := c.split(o.shards, o.entries, which)
 	for k := range parts {
 		p := &parts[k]
-		size = 0
-		for _, i := range p.which {
-			size += wire.EntrySize(&entries[i])
-		}
-		buf := buffers.Get(size)
-		for _, i := range p.which {
-			*buf = wire.AppendEntry(*buf, &entries[i])
-		}
-		p.call, p.err = p.lane.begin(ctx, name, nil, buf, len(p.which))
+		p.call, p.err = p.lane.enqueue(ctx, &o, p.which)
 	}
 	var failed error
 	for k := range parts {
@@ -236,8 +228,7 @@ func (c *Client) send(ctx context.Context, name string, records []Record, which 
 }
 
 // split tells which records go over which connection. All of one key go over one.
-func (c *Client) split(name string, entries []wire.PutEntry, which []int) []part {
-	m := c.routing.mapOf(name)
+func (c *Client) split(m *shardMap, entries []wire.PutEntry, which []int) []part {
 	if m == nil || len(m.starts) == 0 {
 		return []part{{lane: c.routing.next(), which: which}}
 	}

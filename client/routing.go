@@ -58,11 +58,17 @@ type shardMap struct {
 	shards  []uint32         // their numbers; none if the node that told is of an older version
 }
 
-func (m *shardMap) leader(k stream.HashKey) *endpoint {
+// find returns the index of the shard that holds k, or -1.
+func (m *shardMap) find(k stream.HashKey) int {
 	i, found := slices.BinarySearchFunc(m.starts, k, stream.HashKey.Compare)
 	if !found {
 		i--
 	}
+	return i
+}
+
+func (m *shardMap) leader(k stream.HashKey) *endpoint {
+	i := m.find(k)
 	if i < 0 {
 		return nil
 	}

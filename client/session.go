@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"github.com/runnel-io/runnel/client/internal/putcodec"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -24,6 +25,7 @@ type session struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	queued chan struct{} // there may be something to send
+	codecs putcodec.Codecs
 
 	// Guarded by lane.mu.
 	flying map[uint64]*call // sent, not answered
@@ -84,6 +86,7 @@ func (s *session) send(puts runnelv1.RecordService_PutStreamClient) {
 // sendCall sends a message, and announces it before if it is large.
 func (s *session) sendCall(puts runnelv1.RecordService_PutStreamClient, c *call) error {
 	m := wire.PutMessage{ID: c.id, Stream: c.stream, Once: c.once, Trace: c.trace, Entries: c.entries, Pool: buffers}
+	m.ReportCodec = s.lane.client.cfg.compressPuts
 	if n := m.Len(); n > wire.LargePut {
 		if err := puts.SendMsg(&wire.PutAnnouncement{Bytes: n}); err != nil {
 			return err
@@ -99,6 +102,7 @@ func (s *session) receive(puts runnelv1.RecordService_PutStreamClient) error {
 			return err
 		}
 		if c := s.landed(a.ID); c != nil {
+			s.codecs.Learn(c.stream, a.Codec)
 			s.heed(c.stream, &a)
 			c.answer(&a)
 		}

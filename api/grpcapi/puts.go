@@ -18,6 +18,9 @@ type Putter interface {
 	PutOnce(ctx context.Context, name string, once stream.Once, records []broker.PutRecord) ([]broker.PutResult, error)
 }
 
+// codecFinder is implemented by brokers that can store the frames of a client.
+type codecFinder interface{ PutCodec(name string) uint32 }
+
 // RegisterPuts serves puts only, of RecordService: what nodes forward to each
 // other.
 func RegisterPuts(s grpc.ServiceRegistrar, p Putter, cfg Config) {

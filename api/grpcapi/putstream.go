@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/runnel-io/runnel/api/grpcapi/internal/expand"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/leaderwait"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -133,7 +134,7 @@ func (p *putStream[S]) next(ctx context.Context, batch *putBatch) (held int64, e
 // begin puts a batch when there is a slot and memory for it, unless ctx ends
 // before or too many batches wait. held is memory that it has.
 func (p *putStream[S]) begin(ctx context.Context, batch *putBatch, held int64) bool {
-	bytes := int64(batch.wire.Bytes())
+	bytes := int64(batch.wire.Bytes() + batch.compressed.Parse(&batch.wire))
 	if held < bytes { // who holds some must not wait for more
 		p.service.putting.Release(held)
 		held = 0
@@ -187,6 +188,8 @@ type putBatch struct {
 	places  []int // of records in the batch: those of bad form do not go to the broker
 	answer  wire.PutAnswer
 	unsure  bool // somebody may still look at the records
+
+	compressed expand.Batch
 }
 
 var batches = sync.Pool{New: func() any { return new(putBatch) }}
@@ -195,6 +198,7 @@ var batches = sync.Pool{New: func() any { return new(putBatch) }}
 func (b *putBatch) drop() {
 	if !b.unsure {
 		b.wire.Free()
+		b.compressed.Free()
 		clear(b.records)
 	}
 }
@@ -210,9 +214,13 @@ func (b *putBatch) release() {
 func (b *putBatch) put(ctx context.Context, to Putter) *wire.PutAnswer {
 	b.answer = wire.PutAnswer{ID: b.wire.ID, Results: b.answer.Results[:0]}
 	b.unsure = false
-	if err := cmp.Or(b.check(), allow(ctx, broker.Resource{Stream: b.wire.Stream})); err != nil {
+	ctx, err := b.compressed.Expand(ctx, &b.wire)
+	if err := cmp.Or(err, b.check(), allow(ctx, broker.Resource{Stream: b.wire.Stream})); err != nil {
 		b.answer.Err = asError(err)
 		return &b.answer
+	}
+	if codecs, ok := to.(codecFinder); ok && b.wire.ReportCodec {
+		b.answer.Codec = codecs.PutCodec(b.wire.Stream)
 	}
 	b.answer.Results = append(b.answer.Results, make([]wire.PutResult, len(b.wire.Entries))...)
 	b.prepare()

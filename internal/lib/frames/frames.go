@@ -82,6 +82,12 @@ func Uses(encoded []byte, codec Codec) bool {
 	return true
 }
 
+// Single reports whether encoded is exactly one frame.
+func Single(encoded []byte) bool {
+	_, rest, err := next(encoded)
+	return err == nil && len(rest) == 0
+}
+
 // Expand fills dst with the contents of the frames, and verifies their checksums. It fails unless they
 // have exactly len(dst) bytes, and never writes beyond that.
 func Expand(dst, encoded []byte) error {

@@ -12,7 +12,7 @@ import (
 // Field numbers of PutStreamResponse, PutResult and Sequence.
 const (
 	answerID, answerResults, answerError          = 1, 2, 3
-	answerForwarded                               = 4
+	answerForwarded, answerCodec                  = 4, 5
 	resultSequence, resultError                   = 1, 2
 	seqCreated, seqPosition, seqArrived, seqShard = 1, 2, 3, 4
 	sequenceMax                                   = 4 * (1 + maxVarint)
@@ -31,6 +31,8 @@ type PutAnswer struct {
 	Err     *stream.Error // the batch failed as a whole
 	// Forwarded tells that another node leads the shard of a record.
 	Forwarded bool
+	// Codec is the number of the stream's codec, if the request has asked for it.
+	Codec uint32
 }
 
 func (a *PutAnswer) encode() mem.BufferSlice {
@@ -46,6 +48,7 @@ func (a *PutAnswer) encode() mem.BufferSlice {
 	if a.Forwarded {
 		b = appendVarintField(b, answerForwarded, 1)
 	}
+	b = appendVarintField(b, answerCodec, uint64(a.Codec))
 	if cap(b) != cap(*buf) { // long error texts outgrew it
 		pool.Put(buf)
 		return mem.BufferSlice{mem.SliceBuffer(b)}
@@ -98,6 +101,8 @@ func (a *PutAnswer) decode(data mem.BufferSlice) error {
 			return err
 		case f.is(answerForwarded, protowire.VarintType):
 			a.Forwarded = f.v != 0
+		case f.is(answerCodec, protowire.VarintType):
+			a.Codec = uint32(f.v)
 		}
 		return nil
 	})

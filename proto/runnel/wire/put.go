@@ -14,6 +14,7 @@ import (
 const (
 	putID, putStream, putRecords    = 1, 2, 3
 	putAnnounced, putOnce, putTrace = 4, 5, 6
+	putCompressed, putReportCodec   = 7, 8
 	entryKey, entryHash, entryData  = 1, 2, 3
 	hashHi, hashLo                  = 1, 2
 	hashSize                        = 18 // both fields, tags included
@@ -82,6 +83,8 @@ type PutMessage struct {
 	Trace   string       // the traceparent; "": none
 	Entries *[]byte
 	Pool    mem.BufferPool
+
+	ReportCodec bool // asks for PutAnswer.Codec
 }
 
 func (m *PutMessage) encode() mem.BufferSlice {
@@ -98,6 +101,9 @@ func (m *PutMessage) encode() mem.BufferSlice {
 	if m.Trace != "" {
 		head = append(appendBytesHead(head, putTrace, len(m.Trace)), m.Trace...)
 	}
+	if m.ReportCodec {
+		head = appendVarintField(head, putReportCodec, 1)
+	}
 	return mem.BufferSlice{mem.SliceBuffer(head), mem.NewBuffer(m.Entries, m.Pool)}
 }
 
@@ -112,6 +118,9 @@ func (m *PutMessage) Len() int {
 	}
 	if m.Trace != "" {
 		n += sizeBytesField(len(m.Trace))
+	}
+	if m.ReportCodec {
+		n += protowire.SizeTag(putReportCodec) + 1
 	}
 	return n
 }
@@ -135,6 +144,10 @@ type PutBatch struct {
 	IsOnce    bool
 	Trace     string // the traceparent; "": none
 
+	// Compressed holds encoded CompressedRecords messages, whose records follow Entries.
+	Compressed  [][]byte
+	ReportCodec bool
+
 	keys []byte
 	buf  mem.Buffer
 }
@@ -155,7 +168,7 @@ func (p *PutBatch) Free() {
 	}
 	p.buf = nil
 	clear(p.Entries)
-	p.Entries = p.Entries[:0]
+	p.Entries, p.Compressed = p.Entries[:0], nil
 }
 
 // batchPool lends buffers for received batches. gRPC's own pool has nothing between
@@ -168,6 +181,7 @@ func (p *PutBatch) decode(data mem.BufferSlice) error {
 	p.buf = data.MaterializeToBuffer(batchPool)
 	p.ID, p.Stream, p.Entries, p.Announced, p.keys = 0, "", p.Entries[:0], 0, p.keys[:0]
 	p.Once, p.IsOnce, p.Trace = stream.Once{}, false, ""
+	p.Compressed, p.ReportCodec = nil, false
 	err := p.parse(p.buf.ReadOnlyData())
 	if err != nil {
 		p.Free()
@@ -195,6 +209,10 @@ func (p *PutBatch) parse(msg []byte) error {
 			}
 		case f.is(putTrace, protowire.BytesType) && len(f.b) <= maxTrace:
 			p.Trace = string(f.b)
+		case f.is(putReportCodec, protowire.VarintType):
+			p.ReportCodec = f.v != 0
+		case f.is(putCompressed, protowire.BytesType) && len(p.Compressed) <= stream.MaxPutRecords: // one too many rejects the batch
+			p.Compressed = append(p.Compressed, f.b)
 		case f.is(putRecords, protowire.BytesType):
 			if err := p.entry(f.b); err != nil {
 				return err
