@@ -58,6 +58,7 @@ func TestTieredStorage(t *testing.T) {
 		{"kills", s.kills},
 		{"restored copy", s.restore},
 		{"new replica", s.newReplica},
+		{"wide stream", s.wide},
 		{"deletion", s.deletion},
 	} {
 		if !t.Run(step.name, step.run) {
