@@ -17,7 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/testkit/blockmix"
+	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 	"github.com/runnel-io/runnel/internal/testkit/seeded"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/keyring"
@@ -210,7 +210,7 @@ func newSimWorld(t *testing.T, seed uint64, disk func(storage.FS) storage.FS) *s
 		t: t, rng: rand.New(rand.NewPCG(seed, 1)), seeds: rand.New(rand.NewPCG(seed, 2)),
 		register: newSimRegister(), consumers: newSimConsumers(), states: newSimStates(), due: map[simSegment]bool{}, history: &simHistory{}, disk: disk, begun: time.Now(),
 	}
-	w.keys = blockmix.Keys(t)
+	w.keys = clustertest.Keys(t)
 	w.logger = slog.New(slog.NewTextHandler(&w.log, nil))
 	if w.rng.IntN(2) == 0 { // who was away for long gets a snapshot
 		w.truncation = raftlog.Truncation{Trailing: 20, Threshold: 40, Interval: time.Second, Grace: 2 * time.Second}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -36,7 +37,11 @@ func newLedger() *ledger {
 // payload makes the next record of a worker. It says who sent it and in which
 // order, carries random bytes, and a checksum that shows a torn record.
 func (l *ledger) payload(worker string, rng *rand.Rand) string {
-	return l.note(worker, strings.Repeat(strconv.FormatUint(rng.Uint64(), 36), rng.IntN(40)))
+	word, times := strconv.FormatUint(rng.Uint64(), 36), rng.IntN(40)
+	if times < 4 {
+		times += blockmix.RecordBytes / len(word)
+	}
+	return l.note(worker, strings.Repeat(word, times))
 }
 
 func (l *ledger) note(worker, bytes string) string {

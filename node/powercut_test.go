@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -16,7 +17,10 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
+	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -52,7 +56,7 @@ const lifeCuts = 100
 
 func aLife(t *testing.T, rng *rand.Rand, cuts int) {
 	t.Helper()
-	c := &cutter{rng: rng, fs: storage.NewCrashableMem(), ledger: newLedger()}
+	c := &cutter{rng: rng, fs: storage.NewCrashableMem(), ledger: newLedger(), keys: clustertest.Keys(t), forms: blockmix.Counts{}}
 	for i := range cuts {
 		if err := c.cycle(t.Context(), i); err != nil {
 			if isViolation(err) {
@@ -62,6 +66,9 @@ func aLife(t *testing.T, rng *rand.Rand, cuts int) {
 		}
 	}
 	t.Logf("%d records acknowledged, %d sent; cuts amid %d starts and %d stops, %d reshards", len(c.ledger.acked), len(c.ledger.sent), c.starts, c.stops, c.reshards)
+	if err := c.forms.Want(blockmix.Forms...); err != nil && cuts > len(blockmix.Forms) {
+		t.Error(err)
+	}
 	if len(c.ledger.acked) < cuts {
 		t.Errorf("only %d records were acknowledged: the load did not load", len(c.ledger.acked))
 	}
@@ -92,6 +99,8 @@ type cutter struct {
 	rng    *rand.Rand
 	fs     *storage.MemFS
 	ledger *ledger
+	keys   keyring.KMS     // if set, each cycle stores another form of block
+	forms  blockmix.Counts // has the forms that were read after a cut
 
 	starts, stops, reshards int          // amid how many of them the power was cut
 	stuck                   atomic.Value // what all goroutines did when a cycle took too long
@@ -120,14 +129,46 @@ func (c *cutter) cycle(ctx context.Context, i int) error {
 	} else {
 		err = c.ledger.check(ctx, n.Broker(), cutStream)
 	}
+	if err == nil && c.keys != nil {
+		err = errors.Join(c.countForms(ctx, n.Broker()), c.useForm(ctx, n.Broker(), blockmix.Forms[i%len(blockmix.Forms)]))
+	}
 	if err != nil {
 		return errors.Join(err, n.Close(ctx))
 	}
 	return c.load(ctx, n, p)
 }
 
+func (c *cutter) countForms(ctx context.Context, b *broker.Broker) error {
+	if len(c.forms) == len(blockmix.Forms) {
+		return nil
+	}
+	shards, _, err := b.ListShards(ctx, cutStream, broker.ShardFilter{}, -1, 10_000)
+	for _, shard := range shards {
+		counts, countErr := blockmix.Count(ctx, b, cutStream, shard.ID.Index)
+		maps.Copy(c.forms, counts)
+		err = errors.Join(err, countErr)
+	}
+	return err
+}
+
+// useForm also stores one block of the form, because the load may be cut short before it has.
+func (c *cutter) useForm(ctx context.Context, b *broker.Broker, form blockmix.Form) error {
+	if err := errors.Join(whenActive(ctx, b), form.Set(ctx, b, cutStream), whenActive(ctx, b)); err != nil {
+		return err
+	}
+	text := c.ledger.note("form", strings.Repeat("-", blockmix.RecordBytes))
+	results, err := b.Put(ctx, cutStream, []broker.PutRecord{{PartitionKey: "form", Data: []byte(text)}})
+	if err != nil {
+		return err
+	}
+	if results[0].Err == nil {
+		c.ledger.ack(text, results[0].Sequence)
+	}
+	return results[0].Err
+}
+
 func (c *cutter) start(ctx context.Context, fs storage.FS) (*Node, error) {
-	n, err := Start(ctx, Config{DataDir: "data", FS: fs})
+	n, err := Start(ctx, Config{DataDir: "data", FS: fs, Keys: c.keys})
 	if err != nil {
 		return nil, startFault(err)
 	}

@@ -27,7 +27,7 @@ func TestFlippedReplicaIsRebuiltOnRequest(t *testing.T) {
 		c, l := startTrio(t, nil), newLedger()
 		ctx := testTime(t)
 		c.create(ctx, "s", 1)
-		c.putNoted(ctx, l, 300, strings.Repeat("-", 4<<10))
+		c.putNoted(ctx, l, 300, testenv.NoiseText("", 4<<10))
 		c.restart(2) // it has caught up then
 		c.restart(2) // and written its log to tables
 		c.close(2)

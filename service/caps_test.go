@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/domain/caps"
 	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/kv"
@@ -34,10 +35,11 @@ type capUser struct {
 	node *testcluster.Node
 	c    *client.Client
 	next uint32
+	data func(seed string, size int) []byte
 }
 
 func newCapUser(t *testing.T, n *testcluster.Node) *capUser {
-	return &capUser{t: t, node: n, c: n.Client(t)}
+	return &capUser{t: t, node: n, c: n.Client(t), data: testenv.Noise}
 }
 
 func (u *capUser) must(_ any, err error) {
@@ -64,7 +66,7 @@ func (u *capUser) setCap(name string, bytes int64, expire bool) {
 func (u *capUser) put(name string, n int) int {
 	u.t.Helper()
 	for i := range n {
-		data := testenv.Noise(fmt.Sprint(u.next), capBytes/capRecords)
+		data := u.data(fmt.Sprint(u.next), capBytes/capRecords)
 		binary.BigEndian.PutUint32(data, u.next)
 		results, err := u.node.Broker().Put(u.t.Context(), name, []broker.PutRecord{{PartitionKey: fmt.Sprint(u.next), Data: data}})
 		u.must(nil, err)
@@ -118,6 +120,25 @@ func (u *capUser) wantCondition(want bool) {
 	if got := slices.ContainsFunc(all, func(c health.Condition) bool { return c.Kind == health.StorageCap }); got != want {
 		u.t.Fatalf("conditions = %v, want a storage cap: %t", all, want)
 	}
+}
+
+func TestCapCountsCompressedBytes(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		u := newCapUser(t, testcluster.Start(t, broker.Config{}))
+		testcluster.Create(t, u.c, "s", 1)
+		u.setCap("s", capBytes, false)
+		u.data = blockmix.Data
+		stored := 0
+		for range 30 { // A put counts in full until the next measurement.
+			stored += u.put("s", capRecords)
+			time.Sleep(2 * time.Second)
+		}
+		if stored < 3*capRecords || stored > 4*capRecords {
+			t.Errorf("a cap for %d plain records took %d that shrink to a quarter", capRecords, stored)
+		}
+		u.wantCondition(true)
+	})
 }
 
 func TestCapThrottlesUntilThereIsRoom(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testkit/blockmix"
+	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
@@ -19,7 +20,7 @@ import (
 func TestBlocksOfEveryFormAreRestored(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
-		ctx, ring := t.Context(), blockmix.Keys(t)
+		ctx, ring := t.Context(), clustertest.Keys(t)
 		withRing := func(cfg *node.Config) { cfg.Keys = ring }
 		c, l, to := start(t, 1, "", withRing), newLedger(), backup.Dir(t.TempDir())
 		put := func(count int, data []byte) {

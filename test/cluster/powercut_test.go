@@ -11,9 +11,11 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 	"github.com/runnel-io/runnel/test/faults/lossyfs"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 // TestPowerCuts cuts the power of one node, of two and of all three at once, whose disks
@@ -60,6 +62,9 @@ func TestPowerCuts(t *testing.T) {
 	}
 	t.Logf("%d rounds of power cuts, %d streams made", rounds, made)
 	l.verify(1, 2, 3)
+	if err := workload.CountBlocks(t, addr(1, grpcPort), streamName).Want(blockmix.Plain, blockmix.Fast); err != nil {
+		t.Error(err)
+	}
 	c.stop()
 }
 

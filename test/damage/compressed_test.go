@@ -10,13 +10,14 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/testkit/blockmix"
+	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
 func withKeys(t *testing.T) func(*node.Config) {
-	ring := blockmix.Keys(t)
+	ring := clustertest.Keys(t)
 	return func(cfg *node.Config) { cfg.Keys = ring }
 }
 

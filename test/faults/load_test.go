@@ -83,6 +83,9 @@ func (l *ledger) load(t *testing.T, n *node, writers int) *load {
 	round := l.runs.Add(1)
 	for w := range writers {
 		key := fmt.Sprintf("run-%d-writer-%d", round, w)
+		if w%2 == 1 {
+			key = workload.CompressibleKey(key)
+		}
 		put := l.putOne
 		switch w % 3 {
 		case 1:

@@ -9,9 +9,11 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 	"github.com/runnel-io/runnel/test/faults/lossyfs"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 // TestPowerCuts cuts the power of a node whose disk loses whatever was not
@@ -24,6 +26,9 @@ func TestPowerCuts(t *testing.T) {
 		if err := h.cycle(t, program(t, asItShips), i); err != nil {
 			t.Fatalf("round %d: %v\n%s", i, err, h.node.Log())
 		}
+	}
+	if err := workload.CountBlocks(t, h.node.GRPC, streamName).Want(blockmix.Plain, blockmix.Fast); err != nil {
+		t.Error(err)
 	}
 	h.ledger.report(t, "%d power cuts", h.cuts)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 const (
@@ -69,7 +70,7 @@ func (l *load) put(ctx context.Context, s *session, node int, shards []client.Sh
 	var records []client.Record
 	for _, shard := range shards {
 		for range 1 + random.IntN(3) {
-			key := fmt.Sprint("node-", node, "-", shard.ID)
+			key := workload.CompressibleKey(fmt.Sprint("node-", node, "-", shard.ID))
 			put := l.checker.Begin(loadStream, key, 100+random.IntN(900))
 			puts, records = append(puts, put), append(records, client.Record{PartitionKey: key, Data: put.Data, ExplicitHashKey: &shard.Range.Start})
 		}

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -19,12 +20,13 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
-// TestPrepare fills bin/release/COMMIT with the source and the binary of each checked release. The
+// TestPrepare fills bin/release/COMMIT with the source and the programs of each checked release. The
 // other tests do that on demand. After this one, those that start nodes need no compiler, provided
 // that RUNNEL_BINARY is set, and no test needs to download a release's modules.
 func TestPrepare(t *testing.T) {
 	for _, r := range checkedReleases() {
 		r.program(t).MustRun(t, "version")
+		r.reader(t)
 		// TestGoAPI also loads packages that the binary does not import.
 		download := exec.Command("go", "-C", r.source(t), "mod", "download")
 		if out, err := download.CombinedOutput(); err != nil {
@@ -44,6 +46,20 @@ func (r release) program(t testing.TB) processes.Program {
 	t.Helper()
 	source := r.source(t)
 	return processes.Program{Binary: r.cached(t, "runnel", func(path string) error { return build(source, path) })}
+}
+
+// reader returns ./clientread, built with the release's client.
+func (r release) reader(t testing.TB) processes.Program {
+	t.Helper()
+	file, err := filepath.Abs("clientread/main.go")
+	check(t, err)
+	text, err := os.ReadFile(file)
+	check(t, err)
+	source := r.source(t)
+	return processes.Program{Binary: r.cached(t, fmt.Sprintf("clientread-%08x", crc32.ChecksumIEEE(text)), func(path string) error {
+		_, err := runGo(source, "build", "-o", path, file)
+		return err
+	})}
 }
 
 // creating holds a *sync.Mutex for each path in the cache.

@@ -54,6 +54,7 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	u.load = u.startLoad()
 	u.store("released", 0, 1)
 	records.createWideStreams(u.connect(0))
+	records.createMixedStream(u.connect(0))
 
 	u.replace(0, current)
 	u.exerciseMixed("minority", 0, 1)
@@ -86,6 +87,7 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	if got := u.status().Version; got != r.format {
 		t.Fatalf("the format version changed from %d to %d without finalize", r.format, got)
 	}
+	u.checkNothingIsCompressed(records)
 
 	u.step("finalize")
 	// The leader may not have heard from the last node yet.
@@ -95,6 +97,7 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	}
 	u.store("finalized", 1, 2)
 	records.putWide(u.connect(1))
+	u.putEveryForm(records)
 	if !r.hasServices() {
 		u.checkSQLRuns(1)
 	}
@@ -121,6 +124,7 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	t.Logf("puts: %+v", u.load.checker.Counts())
 	u.checkDatasets(2)
 	records.checkAllRecords(u.connect(2))
+	u.checkReleasedClient(records)
 	for _, data := range flushed {
 		data.waitAllDelivered(u.connect(0))
 	}

@@ -8,13 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"testing"
-	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/compression"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
-	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -51,16 +48,6 @@ const RecordBytes = 2200
 // Data returns n bytes that both codecs shrink to about a quarter.
 func Data(seed string, n int) []byte { return bytes.Repeat(testenv.Noise(seed, n/4+1), 4)[:n] }
 
-// Keys returns a key ring with the key that Form.Set uses.
-func Keys(t testing.TB) *keyring.Ring {
-	t.Helper()
-	ring := &keyring.Ring{}
-	if _, err := ring.Create(keyring.DefaultAlias, time.Now()); err != nil {
-		t.Fatal(err)
-	}
-	return ring
-}
-
 // Broker is implemented by *broker.Broker, whose own tests import this package.
 type Broker interface {
 	SetCompression(ctx context.Context, name string, to compression.Setting) error
@@ -71,13 +58,14 @@ type Broker interface {
 }
 
 // Set gives the form to a stream's new blocks. It fails while the stream is updating, and can be repeated.
+// The nodes need the default key, as from clustertest.Keys.
 func (f Form) Set(ctx context.Context, b Broker, name string) error {
 	change := b.StopEncryption
 	if f.Encrypted {
 		change = b.StartEncryption
 	}
 	// The start of encryption resets the choice of compression, so it comes first.
-	return errors.Join(change(ctx, name, keyring.DefaultAlias), b.SetCompression(ctx, name, f.Compression))
+	return errors.Join(change(ctx, name, "alias/aws/kinesis"), b.SetCompression(ctx, name, f.Compression))
 }
 
 // Counts holds the number of blocks of each form.

@@ -32,7 +32,7 @@ func NewLedger(name string, random *rand.Rand) *Ledger {
 
 // Put puts one record or a small batch into a shard, and returns nil if all are acknowledged.
 func (l *Ledger) Put(ctx context.Context, c *client.Client, key string, shard client.ShardInfo) error {
-	count := 1
+	key, count := CompressibleKey(key), 1
 	if l.Random.IntN(4) == 0 {
 		count += l.Random.IntN(20)
 	}
