@@ -2,7 +2,7 @@
 // and one more, Zstandard. It knows no records and no destinations.
 //
 // The same content gives the same bytes, so that an object that is written again is the
-// one that was there.
+// one that was there. Another release may compress the same content differently.
 package pack
 
 import (
@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"github.com/klauspost/compress/flate"
-	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 )
@@ -65,7 +64,7 @@ func NewWriter(w io.Writer, f Format, name string) (io.WriteCloser, error) {
 	case None, "":
 		return open{w}, nil
 	case Gzip:
-		return gzip.NewWriterLevel(w, level)
+		return newGzip(w), nil
 	case Zip:
 		return newArchive(w, strings.TrimSuffix(path.Base(name), f.Extension()))
 	case Snappy:

@@ -15,7 +15,7 @@ import (
 // Content begins the content of the object of that name.
 type Content func(w io.Writer, name string) (Writer, error)
 
-// Writer writes records as the content of an object. Close ends it.
+// Writer writes records as the content of an object. Close ends it. Write must not keep the pointer r.
 type Writer interface {
 	Write(r *destination.Record) error
 	Close() error
@@ -75,7 +75,8 @@ func put(ctx context.Context, store destination.Store, name string, content Cont
 			return err
 		}
 		some := false
-		for r, err := range records {
+		var r destination.Record // escapes, so one per iteration would be an allocation per record
+		for r, err = range records {
 			if err != nil {
 				return err
 			}
