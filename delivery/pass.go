@@ -26,6 +26,7 @@ type pass struct {
 	until   stream.Position // the last record of next, if that is fixed; else 0
 	due     bool            // next is to go as it is
 	timer   *time.Timer
+	backlog backlog
 
 	sending  chan error // of the batch that is being sent; nil: none
 	ended    bool       // the shard has no more records
@@ -39,6 +40,16 @@ type gathered struct {
 	memory  *hold
 	size    size  // zero for a batch that is resumed
 	meter   meter // that measured the first record
+
+	deadline time.Time // when the buffer interval ends
+}
+
+func (g *gathered) add(r *Record) {
+	if n := len(g.records); n == cap(g.records) { // append grows by a quarter, and would copy a large batch five times
+		g.records = append(make([]Record, 0, 2*n+1), g.records...)
+	}
+	g.records = append(g.records, *r)
+	g.bytes += int64(len(r.Data))
 }
 
 // bounds are the positions of the first record and the last.
@@ -51,6 +62,7 @@ type read struct {
 	records  []Record
 	ended    bool
 	position stream.Position
+	behindMs int64 // 0 if the reader has caught up, or is no lagReporter
 	err      error
 }
 
@@ -118,6 +130,7 @@ func (p *pass) await(ctx context.Context) error {
 		}
 		p.w.inVain = 0
 		p.w.p.read(r.records)
+		p.backlog.observe(&r)
 		p.waiting, p.ended, p.position = r.records, r.ended, r.position
 	case err := <-p.sending:
 		p.sending = nil
@@ -162,10 +175,10 @@ func (p *pass) gather(ctx context.Context) error {
 		}
 		if len(p.next.records) == 0 && p.until == 0 {
 			p.next.meter, p.due = p.meter, p.due || wait == 0
+			p.next.deadline = time.Now().Add(wait)
 			p.timer.Reset(wait)
 		}
-		p.next.records = append(p.next.records, *r)
-		p.next.bytes += int64(len(r.Data))
+		p.next.add(r)
 		p.waiting = p.waiting[1:]
 	}
 	if p.until != 0 && len(p.waiting) > 0 && len(p.next.records) == 0 { // its records have expired
@@ -174,6 +187,7 @@ func (p *pass) gather(ctx context.Context) error {
 		return p.gather(ctx)
 	}
 	p.due = p.due || p.full(target) || p.ended && len(p.waiting) == 0
+	p.endBacklog(wait)
 	p.note()
 	return nil
 }
@@ -325,7 +339,11 @@ func (p *pass) read(ctx context.Context) {
 		if errors.Is(err, io.EOF) {
 			ended, err = true, nil
 		}
-		if !p.hand(ctx, read{records, ended, reader.Position(), err}) || ended || err != nil {
+		r := read{records: records, ended: ended, position: reader.Position(), err: err}
+		if lag, ok := reader.(lagReporter); ok {
+			r.behindMs = lag.millisBehind()
+		}
+		if !p.hand(ctx, r) || ended || err != nil {
 			return
 		}
 	}

@@ -64,16 +64,22 @@ func (c cluster) Subscribe(ctx context.Context, name, shard string, from client.
 	if err != nil {
 		return nil, err
 	}
-	return subscription{s}, nil
+	return &subscription{Subscription: s}, nil
 }
 
-type subscription struct{ *client.Subscription }
+type subscription struct {
+	*client.Subscription
+	behindMs int64
+}
 
-func (s subscription) Next(ctx context.Context) ([]Record, bool, error) {
+func (s *subscription) millisBehind() int64 { return s.behindMs }
+
+func (s *subscription) Next(ctx context.Context) ([]Record, bool, error) {
 	b, err := s.Subscription.Next(ctx)
 	if err != nil {
 		return nil, false, err
 	}
+	s.behindMs = b.MillisBehind
 	records := make([]Record, 0, b.Len())
 	for r := range b.Records() {
 		records = append(records, Record{Data: r.Data, PartitionKey: r.PartitionKey, ArrivedMs: r.ArrivedMs, Sequence: r.Sequence})
