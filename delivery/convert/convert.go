@@ -50,6 +50,7 @@ type form struct {
 	version string
 	source  []Column // a table that is deleted and created again reuses its version numbers
 	columns *hive.Type
+	leaves  int
 	file    fileFormat
 }
 
@@ -92,6 +93,7 @@ func (c *Converter) form(ctx context.Context) (*form, error) {
 	if f.file, err = c.cfg.format(f.columns); err != nil {
 		return nil, fmt.Errorf("table %s of database %s: %w", c.cfg.Table, c.cfg.Database, err)
 	}
+	f.leaves = hive.Leaves(f.columns)
 	c.last = f
 	return f, nil
 }
@@ -125,7 +127,8 @@ type rows struct {
 }
 
 // Bytes estimates the memory that the rows take. Dynamic partitioning holds rows until their sum
-// reaches a limit, so nested values must count too.
+// reaches a limit, so nested values must count too. The estimate decides where objects end, so it must
+// not change: a node of another release that takes over a batch would deliver records twice.
 func (r *rows) Bytes() (n int) {
 	for _, row := range r.all {
 		n += valueBytes(row)
@@ -160,8 +163,8 @@ func (c *Converter) Stage(ctx context.Context, in destination.Records, fail func
 			return
 		}
 		details := c.details(f)
-		for r, err := range in {
-			if err == nil {
+		for r, err := range f.convertAhead(in, c.cfg.reading()) {
+			if err == nil && r.Row == nil {
 				made := &rows{form: f}
 				if made.all, err = table.Rows(r.Data); err != nil {
 					fail(failure(r.ID, details, err))

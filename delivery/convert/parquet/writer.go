@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math/big"
+	"unsafe"
 
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress"
@@ -51,12 +52,32 @@ func New(cfg Config) (*Format, error) {
 type Writer struct {
 	format  *Format
 	file    *parquet.GenericWriter[any]
-	columns [][]parquet.Value // one row by leaf, reused
+	columns []column
+	// pendingBytes is the memory of the rows in columns.
+	pendingBytes int
 
 	// The library keeps each column's buffers at their largest size, so every row group gets new ones.
-	group   *parquet.ConcurrentRowGroupWriter
-	bytes   int   // estimated size of the group
-	longest []int // by leaf, the most values that one row of the group had, without nulls
+	group *parquet.ConcurrentRowGroupWriter
+	bytes int // estimated size of the group
+}
+
+const (
+	// maxPendingBytes is how much the writer collects before it calls the library, where a call costs
+	// several times as much as a value.
+	maxPendingBytes = 64 << 10
+	valueBytes      = 24 // of a parquet.Value
+)
+
+// column holds the pending values of a leaf.
+type column struct {
+	values   []parquet.Value
+	complete int // how many of them precede the current row
+	present  int // values of the current row, without nulls
+	longest  int // the most that present was in this row group
+
+	// null is the latest null, which was at nullAt. Copying it is faster than setting levels.
+	null   parquet.Value
+	nullAt place
 }
 
 // pageBuffers hold finished pages. Each leaf column takes at least one chunk, so chunks are small.
@@ -68,9 +89,13 @@ func (f *Format) Open(w io.Writer) *Writer {
 	if f.cfg.V2 {
 		version = 2
 	}
-	n := leaves(f.cfg.Columns)
+	n := hive.Leaves(f.cfg.Columns)
 	pageBytes := min(f.cfg.PageBytes, max(f.cfg.GroupBytes/max(n, 1), 1<<10))
-	return &Writer{format: f, columns: make([][]parquet.Value, n), longest: make([]int, n), file: parquet.NewGenericWriter[any](w, f.schema,
+	columns := make([]column, n)
+	for i := range columns {
+		columns[i].null = parquet.NullValue().Level(0, 0, i)
+	}
+	return &Writer{format: f, columns: columns, file: parquet.NewGenericWriter[any](w, f.schema,
 		parquet.Compression(codecs[f.cfg.Compression]), parquet.PageBufferSize(pageBytes), parquet.DataPageVersion(version),
 		parquet.ColumnPageBuffers(pageBuffers),
 		parquet.DataPageStatistics(false), // whole values, however long; the index of a column has their beginnings
@@ -84,71 +109,82 @@ func (f *Format) Open(w io.Writer) *Writer {
 // Write writes a row of hive.Table that came from the given number of bytes of input. The row
 // counts toward its row group with that size, or with what it expands to if that is more.
 func (w *Writer) Write(row []any, bytes int) error {
-	defer w.resetColumns()
 	s := shredder{columns: w.columns}
 	s.group(w.format.cfg.Columns, row, place{})
 	if s.err != nil {
+		for i := range w.columns {
+			c := &w.columns[i]
+			c.values, c.present = c.values[:c.complete], 0
+		}
 		return s.err
 	}
 	if w.group == nil {
 		w.group = w.file.BeginRowGroup()
 	}
-	for i, c := range w.group.ColumnWriters() {
-		if _, err := c.WriteRowValues(w.columns[i]); err != nil {
-			return err
-		}
+	values, scratch := w.completeRow()
+	w.pendingBytes += s.bytes + values*valueBytes
+	w.bytes += max(bytes, s.bytes+scratch+values/8) // levels are run-length encoded
+	switch {
+	case w.bytes >= w.format.cfg.GroupBytes:
+		return w.flush()
+	case w.pendingBytes >= min(maxPendingBytes, w.format.cfg.PageBytes):
+		return w.writePending()
 	}
-	if w.bytes += max(bytes, w.measure()); w.bytes < w.format.cfg.GroupBytes {
+	return nil
+}
+
+// completeRow accepts the row that was just shredded. It returns the number of its values, and by how many
+// bytes it grows a buffer that the library keeps per column.
+func (w *Writer) completeRow() (values, scratch int) {
+	const scratchBytes = 32 // for each value of a row
+	for i := range w.columns {
+		c := &w.columns[i]
+		if c.present > c.longest {
+			scratch += scratchBytes * (c.present - c.longest)
+			c.longest = c.present
+		}
+		values += len(c.values) - c.complete
+		c.complete, c.present = len(c.values), 0
+	}
+	return values, scratch
+}
+
+// writePending hands the pending rows to the library, and frees their buffers after a large row.
+func (w *Writer) writePending() error {
+	if w.pendingBytes == 0 {
 		return nil
 	}
-	return w.flush()
-}
-
-// measure estimates how much memory the row in w.columns adds to the row group.
-func (w *Writer) measure() (bytes int) {
-	const scratchBytes = 32 // for each value of a row, in a buffer that the library keeps per column
-	levels := 0
-	for i, values := range w.columns {
-		present := 0
-		for _, v := range values {
-			switch {
-			case v.IsNull():
-				continue
-			case v.Kind() == parquet.ByteArray || v.Kind() == parquet.FixedLenByteArray:
-				bytes += 4 + len(v.ByteArray())
-			default:
-				bytes += 8
-			}
-			present++
-		}
-		if present > w.longest[i] {
-			bytes += scratchBytes * (present - w.longest[i])
-			w.longest[i] = present
-		}
-		levels += len(values)
-	}
-	return bytes + levels/8 // run-length encoded
-}
-
-// resetColumns empties w.columns, and frees their buffers after a large row.
-func (w *Writer) resetColumns() {
 	kept := 0
-	for i, values := range w.columns {
-		kept += cap(values)
-		w.columns[i] = values[:0]
+	for i, to := range w.group.ColumnWriters() {
+		c := &w.columns[i]
+		if _, err := to.WriteRowValues(c.values); err != nil {
+			return err
+		}
+		clear(c.values) // they point to strings
+		c.values, c.complete = c.values[:0], 0
+		kept += cap(c.values)
 	}
 	if kept > 1<<16+len(w.columns) {
-		clear(w.columns)
+		for i := range w.columns {
+			w.columns[i].values = nil
+		}
 	}
+	w.pendingBytes = 0
+	return nil
 }
 
 func (w *Writer) flush() error {
 	if w.group == nil {
 		return nil
 	}
+	if err := w.writePending(); err != nil {
+		return err
+	}
 	_, err := w.group.Commit()
 	w.group, w.bytes = nil, 0
-	clear(w.longest)
+	for i := range w.columns {
+		w.columns[i].longest = 0
+	}
 	return err
 }
 
@@ -164,7 +200,8 @@ func (w *Writer) Close() error {
 // where in the row it was: how many optional and repeated nodes above it are there, and at
 // which of the repeated ones it begins anew (the format's "record shredding").
 type shredder struct {
-	columns [][]parquet.Value
+	columns []column
+	bytes   int // about what the values take in pages
 	column  int // the next leaf
 	err     error
 }
@@ -201,12 +238,22 @@ func (s *shredder) value(t *hive.Type, v any, at place, required bool) {
 	case hive.Map:
 		s.repeated(t, v.([]any), 2, at)
 	default:
-		s.put(leaf(t, v), at)
+		s.put(t, v, at)
 	}
 }
 
-func (s *shredder) put(v parquet.Value, at place) {
-	s.columns[s.column] = append(s.columns[s.column], v.Level(at.repetition, at.definition, s.column))
+func (s *shredder) put(t *hive.Type, v any, at place) {
+	switch v := v.(type) {
+	case string:
+		s.bytes += 4 + len(v)
+	case *big.Int:
+		s.bytes += 4 + decimalBytes(t.Precision)
+	default:
+		s.bytes += 8
+	}
+	c := &s.columns[s.column]
+	c.values = append(c.values, leaf(t, v).Level(at.repetition, at.definition, s.column))
+	c.present++
 	s.column++
 }
 
@@ -231,25 +278,14 @@ func (s *shredder) repeated(t *hive.Type, all []any, step int, at place) {
 
 // nothing writes a null into every leaf of a type.
 func (s *shredder) nothing(t *hive.Type, at place) {
-	for range leaves(t) {
-		s.put(parquet.NullValue(), at)
-	}
-}
-
-func leaves(t *hive.Type) int {
-	switch t.Kind {
-	case hive.Array:
-		return leaves(t.Element)
-	case hive.Map:
-		return 1 + leaves(t.Element)
-	case hive.Struct:
-		n := 0
-		for _, f := range t.Fields {
-			n += leaves(f.Type)
+	for range hive.Leaves(t) {
+		c := &s.columns[s.column]
+		if c.nullAt != at {
+			c.null, c.nullAt = c.null.Level(at.repetition, at.definition, s.column), at
 		}
-		return n
+		c.values = append(c.values, c.null)
+		s.column++
 	}
-	return 1
 }
 
 func leaf(t *hive.Type, v any) parquet.Value {
@@ -267,7 +303,8 @@ func leaf(t *hive.Type, v any) parquet.Value {
 	case hive.Decimal:
 		return parquet.FixedLenByteArrayValue(twosComplement(v.(*big.Int), decimalBytes(t.Precision)))
 	}
-	return parquet.ByteArrayValue([]byte(v.(string)))
+	text := v.(string)
+	return parquet.ByteArrayValue(unsafe.Slice(unsafe.StringData(text), len(text))) // the library only reads it
 }
 
 // twosComplement is a number in so many bytes, the highest first.

@@ -153,7 +153,7 @@ func (t *Table) text(of *Type, v raw) (any, error) {
 	var text string
 	switch {
 	case !v.isObject() && !v.isArray():
-		text = v.text()
+		text = t.stringOf(v.bytes())
 	case t.reading.LooseStringify:
 		text = v.compact()
 	default:
@@ -169,6 +169,20 @@ func (t *Table) text(of *Type, v raw) (any, error) {
 		text += strings.Repeat(" ", of.Length-length)
 	}
 	return text, nil
+}
+
+// stringOf copies b. Short strings share an allocation, which is small because any of them keeps it alive.
+func (t *Table) stringOf(b []byte) string {
+	const sharedBytes = 1 << 10
+	if len(b) > sharedBytes/4 {
+		return string(b)
+	}
+	if t.texts.Cap()-t.texts.Len() < len(b) {
+		t.texts.Reset()
+		t.texts.Grow(sharedBytes)
+	}
+	t.texts.Write(b)
+	return t.texts.String()[t.texts.Len()-len(b):]
 }
 
 func (t *Table) container(n *node, v raw) (any, error) {
@@ -199,11 +213,16 @@ func (t *Table) container(n *node, v raw) (any, error) {
 }
 
 func (t *Table) fields(n *node, v raw) (row []any, err error) {
-	m := n.matcher
-	defer clear(m.picks)
-	if err := m.match(v); err != nil {
+	defer clear(n.matcher.picks)
+	if err := n.matcher.match(v); err != nil {
 		return nil, err
 	}
+	return t.picked(n)
+}
+
+// picked converts the members that the matcher of a struct has picked.
+func (t *Table) picked(n *node) (row []any, err error) {
+	m := n.matcher
 	row = make([]any, len(n.fields))
 	for i := range row {
 		if p := &m.picks[i]; p.fit != noFit {

@@ -14,6 +14,11 @@ type matcher struct {
 	reading *Reading
 	byKey   map[string][]candidate // by folded key; several fields can read one key
 	picks   []pick                 // by field, reused for every object
+
+	// Objects tend to repeat their keys in the same order. expected holds, by field, the candidate that
+	// followed it last time, if that is the only one for its key. latest is the field that was offered last.
+	expected []*candidate
+	latest   int
 }
 
 // candidate is a key that a field reads.
@@ -42,6 +47,7 @@ type pick struct {
 
 func newMatcher(fields []Field, how *Reading, top bool) *matcher {
 	m := &matcher{reading: how, byKey: map[string][]candidate{}, picks: make([]pick, len(fields))}
+	m.expected = make([]*candidate, max(1, len(fields)))
 	mappings := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(how.Keys)) {
 		mappings[strings.ToLower(bare(name))] = how.Keys[name]
@@ -142,11 +148,40 @@ func (m *matcher) match(v raw) error {
 	return nil
 }
 
+// cutAndMatch is cut for data that starts with a value. If that is an object, the same pass fills m.picks.
+func (m *matcher) cutAndMatch(data []byte) (v raw, rest []byte, err error) {
+	if !raw(data).isObject() {
+		return cut(data, 0)
+	}
+	clear(m.picks)
+	rest, err = walk(data, 0, func(key, value raw) bool {
+		m.offer(key, value)
+		return true
+	})
+	return data[:len(data)-len(rest)], rest, err
+}
+
 func (m *matcher) offer(key, value raw) {
+	c := m.expected[m.latest]
+	if c == nil || string(key[1:len(key)-1]) != c.key || m.picks[c.field].fit != noFit {
+		m.lookUp(key, value)
+		return
+	}
+	p := &m.picks[c.field]
+	p.key, p.value, p.fit = key, value, c.best
+	m.latest = c.field
+}
+
+// lookUp offers a member to every field that may read its key.
+func (m *matcher) lookUp(key, value raw) {
 	name := key.bytes()
 	candidates, ok := m.byKey[string(name)]
 	if !ok {
 		candidates = m.byKey[m.undot(strings.ToLower(string(name)))]
+	}
+	if len(candidates) == 1 && string(name) == candidates[0].key && string(name) == string(key[1:len(key)-1]) {
+		m.expected[m.latest] = &candidates[0]
+		m.latest = candidates[0].field
 	}
 	best := noFit
 	for _, c := range candidates {

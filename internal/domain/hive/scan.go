@@ -2,9 +2,11 @@ package hive
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"iter"
+	"math/bits"
 
 	"github.com/valyala/fastjson"
 )
@@ -28,7 +30,7 @@ func skipSpace(b []byte) []byte {
 	return b
 }
 
-func isSpace(c byte) bool { return c == ' ' || c == '\n' || c == '\t' || c == '\r' }
+func isSpace(c byte) bool { return c <= ' ' && (c == ' ' || c == '\n' || c == '\t' || c == '\r') }
 
 func unexpected(b []byte, want string) error {
 	if len(b) == 0 {
@@ -98,6 +100,17 @@ func cutKey(b []byte) (key raw, rest []byte, err error) {
 }
 
 func skipString(b []byte) (rest []byte, err error) {
+	// Most strings are so short that testing eight bytes at a time beats a call of IndexByte.
+	const ones, shortBytes = 0x0101010101010101, 48
+	for i := 1; i < shortBytes && i+8 <= len(b); i += 8 {
+		word := binary.LittleEndian.Uint64(b[i:]) ^ ones*'"'
+		if quotes := (word - ones) &^ word & (ones << 7); quotes != 0 {
+			if end := i + bits.TrailingZeros64(quotes)/8; b[end-1] != '\\' {
+				return b[end+1:], nil
+			}
+			break
+		}
+	}
 	for rest = b[1:]; ; {
 		n := bytes.IndexByte(rest, '"')
 		if n < 0 {

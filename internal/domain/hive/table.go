@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -30,6 +31,8 @@ type Table struct {
 	times   []timeFormat
 
 	limit, used int // values of the current record
+
+	texts *strings.Builder // see stringOf
 }
 
 // node is a type, prepared for reading.
@@ -48,7 +51,7 @@ func NewTable(columns *Type, how Reading) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{reading: how, times: times}
+	t := &Table{reading: how, times: times, texts: new(strings.Builder)}
 	t.root = t.prepare(columns, true)
 	return t, nil
 }
@@ -96,14 +99,24 @@ var ErrSyntax = errors.New("the record is not valid JSON")
 
 // Rows converts each JSON object of a record to a row. A row has a value for every column, which
 // is nil if the object lacks it.
-func (t *Table) Rows(data []byte) (rows [][]any, err error) {
+func (t *Table) Rows(data []byte) (rows [][]any, err error) { return t.rows(data, maxValues) }
+
+// RowsWithin is t.Rows with a lower limit on the values that the record may expand to. It also returns
+// how many it counted.
+func RowsWithin(t *Table, data []byte, limit int) (rows [][]any, values int, err error) {
+	rows, err = t.rows(data, min(limit, maxValues))
+	return rows, t.used, err
+}
+
+func (t *Table) rows(data []byte, limit int) (rows [][]any, err error) {
+	t.used, t.limit = 0, min(limit, t.root.leaves+valuesPerByte*len(data))
 	if !utf8.Valid(data) {
 		return nil, fmt.Errorf("%w: it is not UTF-8", ErrSyntax)
 	}
-	t.used, t.limit = 0, min(maxValues, t.root.leaves+valuesPerByte*len(data))
+	defer clear(t.root.matcher.picks)
 	for data = skipSpace(bytes.TrimPrefix(data, []byte("\uFEFF"))); len(data) > 0; data = skipSpace(data) {
 		var v raw
-		switch v, data, err = cut(data, 0); {
+		switch v, data, err = t.root.matcher.cutAndMatch(data); {
 		case err != nil:
 			return nil, fmt.Errorf("%w: %w", ErrSyntax, err)
 		case !v.isObject():
@@ -114,7 +127,7 @@ func (t *Table) Rows(data []byte) (rows [][]any, err error) {
 		if err := t.spend(t.root.leaves); err != nil {
 			return nil, err
 		}
-		row, err := t.fields(t.root, v)
+		row, err := t.picked(t.root)
 		if err != nil {
 			return nil, err
 		}

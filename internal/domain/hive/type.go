@@ -222,3 +222,20 @@ func (p *parser) inside(t *Type, depth int) (err error) {
 	}
 	return err
 }
+
+// Leaves returns the number of primitive types in t, which are its columns in a Parquet file.
+func Leaves(t *Type) int {
+	switch t.Kind {
+	case Array:
+		return Leaves(t.Element)
+	case Map:
+		return 1 + Leaves(t.Element)
+	case Struct:
+		n := 0
+		for _, f := range t.Fields {
+			n += Leaves(f.Type)
+		}
+		return n
+	}
+	return 1
+}
