@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -36,7 +37,9 @@ type files struct {
 		Put(ctx context.Context, records []client.Record) error
 		drop(ctx context.Context) error
 	}
-	records, bytes atomic.Int64 // that were put
+	records, bytes atomic.Int64     // that were put
+	flushing       sync.Mutex       // one caller polls at a time, because polling takes CPU time from the server
+	contents       map[string]int64 // by path; guarded by flushing
 }
 
 func (f *files) Writer(context.Context, int) (harness.Writer, error) { return f, nil }
@@ -58,15 +61,22 @@ func (f *files) drop(ctx context.Context) error { return f.to.drop(ctx) }
 
 // Flush returns when everything is in files.
 func (f *files) Flush(ctx context.Context) error {
+	f.flushing.Lock()
+	defer f.flushing.Unlock()
+	if f.contents == nil {
+		f.contents = map[string]int64{}
+	}
 	want, unit := f.records.Load(), "rows"
 	if !f.parquet {
 		want, unit = want+f.bytes.Load(), "bytes" // with a line break after each record
 	}
 	for {
 		there := int64(0)
-		err := f.each(func(path string) error {
-			n, err := f.content(path)
-			there += n
+		err := f.each(func(path string) (err error) {
+			if f.contents[path] == 0 || !f.parquet { // only Runnel writes Parquet, and its files appear whole
+				f.contents[path], err = f.content(path)
+			}
+			there += f.contents[path]
 			return err
 		})
 		if err != nil || there >= want {
@@ -130,7 +140,13 @@ type row struct {
 }
 
 func (f *files) readAll(context.Context) (all harness.Tally, err error) {
+	var count, stored int64
 	err = f.each(func(path string) error {
+		info, err := os.Stat(path)
+		if err != nil {
+			return err
+		}
+		count, stored = count+1, stored+info.Size()
 		if f.parquet {
 			rows, err := parquet.ReadFile[row](path)
 			for _, r := range rows {
@@ -153,6 +169,7 @@ func (f *files) readAll(context.Context) (all harness.Tally, err error) {
 		}
 		return lines.Err()
 	})
+	harness.Logf("%d files hold %.4f bytes per byte put", count, float64(stored)/float64(f.bytes.Load()))
 	if f.parquet { // Rows do not keep the length of their JSON, so only their number and IDs are compared.
 		all.Bytes = f.bytes.Load()
 	}

@@ -59,9 +59,16 @@ type deliveryStream struct {
 }
 
 func (d *deliveryStream) Put(ctx context.Context, records []client.Record) error {
-	all := make([][]byte, len(records))
+	size := len(records)
+	for _, r := range records {
+		size += len(r.Data)
+	}
+	// One buffer for the call, as Benthos's client has.
+	text, all := make([]byte, 0, size), make([][]byte, len(records))
 	for i, r := range records {
-		all[i] = append(r.Data, '\n')
+		begin := len(text)
+		text = append(append(text, r.Data...), '\n')
+		all[i] = text[begin:]
 	}
 	results, err := d.client.PutDelivery(ctx, d.name, all)
 	for i := range results {
