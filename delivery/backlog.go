@@ -8,8 +8,8 @@ import "time"
 
 // lagReporter is a Reader that knows how far behind it is.
 type lagReporter interface {
-	// millisBehind is client.Batch.MillisBehind for the last call of Next.
-	millisBehind() int64
+	// MillisBehind is client.Batch.MillisBehind for the last call of Next.
+	MillisBehind() int64
 }
 
 // backlog follows a reader from when it falls behind until it has caught up.

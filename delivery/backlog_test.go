@@ -28,7 +28,7 @@ type skewedReader struct {
 	behindMs int64
 }
 
-func (r *skewedReader) millisBehind() int64 { return r.behindMs }
+func (r *skewedReader) MillisBehind() int64 { return r.behindMs }
 
 func (r *skewedReader) Next(ctx context.Context) ([]Record, bool, error) {
 	time.Sleep(time.Millisecond) // lets a timer that is set too early fire

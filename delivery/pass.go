@@ -341,7 +341,7 @@ func (p *pass) read(ctx context.Context) {
 		}
 		r := read{records: records, ended: ended, position: reader.Position(), err: err}
 		if lag, ok := reader.(lagReporter); ok {
-			r.behindMs = lag.millisBehind()
+			r.behindMs = lag.MillisBehind()
 		}
 		if !p.hand(ctx, r) || ended || err != nil {
 			return

@@ -39,7 +39,8 @@ type Record struct {
 
 func (r *Record) position() stream.Position { return r.Sequence.Position }
 
-// Reader reads a shard. One goroutine uses it.
+// Reader reads a shard. One goroutine uses it. If it also has a method MillisBehind() int64, like the field
+// of client.Batch, the last batch of a backlog is sent sooner.
 type Reader interface {
 	// Next waits for records. ended tells that the shard is closed and that was the rest.
 	Next(ctx context.Context) (records []Record, ended bool, err error)
@@ -72,7 +73,7 @@ type subscription struct {
 	behindMs int64
 }
 
-func (s *subscription) millisBehind() int64 { return s.behindMs }
+func (s *subscription) MillisBehind() int64 { return s.behindMs }
 
 func (s *subscription) Next(ctx context.Context) ([]Record, bool, error) {
 	b, err := s.Subscription.Next(ctx)

@@ -13,7 +13,7 @@ import (
 
 // source returns the Source that the delivery engine reads streams through.
 func (s *Service) source(c *client.Client) delivery.Source {
-	source := directHeartbeats{delivery.FromClient(c, s.broker), s.broker}
+	source := directHeartbeats{directReads{delivery.FromClient(c, s.broker), s.broker}, s.broker}
 	if !s.env.Strict {
 		return source
 	}

@@ -83,3 +83,23 @@ func TestRowGroupsEndByExpandedSize(t *testing.T) {
 		t.Errorf("want 5 rows in 3 groups: %+v, %v", f.Metadata().RowGroups, err)
 	}
 }
+
+func TestRejectedRowLeavesNoPendingValues(t *testing.T) {
+	f := formatOf(t, 2, hive.Field{Type: &hive.Type{Kind: hive.String}, Required: true})
+	write := func(rows ...[]any) []byte {
+		var file bytes.Buffer
+		w := f.Open(&file)
+		for _, row := range rows {
+			if err := w.Write(row, 2); (err != nil) != (row[1] == nil) {
+				t.Fatalf("%v: %v", row, err)
+			}
+		}
+		if err := w.Close(); err != nil {
+			t.Fatal(err)
+		}
+		return file.Bytes()
+	}
+	if first, last := []any{"a", ""}, []any{"c", "d"}; !bytes.Equal(write(first, []any{"x", nil}, last), write(first, last)) {
+		t.Error("the rejected row changed the file")
+	}
+}

@@ -2,6 +2,7 @@ package hive
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 )
@@ -127,6 +128,37 @@ func TestKeysAndColumns(t *testing.T) {
 	} {
 		if got := rowOf(t, c.how, c.object, strings.Fields(c.columns)...); got != c.want {
 			t.Errorf("%s into %s with %+v: got %s, want %s", c.object, c.columns, c.how, got, c.want)
+		}
+	}
+}
+
+// A matcher guesses each key from earlier objects, which must never change a result.
+func TestRowsDoNotDependOnEarlierRecords(t *testing.T) {
+	keys := []string{`a`, `A`, `\u0061`, `b`, `B`, `a_b`, `a.b`, `other`, `a\"`}
+	values := []string{`1`, `2`, `null`, `"x"`, `[`}
+	columns, err := Parse("struct<a:int,b:int,a_b:int>")
+	if err != nil {
+		t.Fatal(err)
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	for _, how := range []Reading{{}, {OpenX: true, CaseSensitive: true}, {OpenX: true, DotsInKeys: true}, {Keys: map[string]string{"b": "a"}}} {
+		newTable := func() *Table {
+			table, err := NewTable(columns, how)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return table
+		}
+		used := newTable()
+		for range 3000 {
+			members := make([]string, random.IntN(5))
+			for i := range members {
+				members[i] = `"` + keys[random.IntN(len(keys))] + `":` + values[random.IntN(len(values))]
+			}
+			record := []byte("{" + strings.Join(members, ",") + "}")
+			if got, want := fmt.Sprint(used.Rows(record)), fmt.Sprint(newTable().Rows(record)); got != want {
+				t.Fatalf("%s with %+v is %s, want %s", record, how, got, want)
+			}
 		}
 	}
 }

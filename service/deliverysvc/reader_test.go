@@ -1,0 +1,83 @@
+package deliverysvc
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/internal/lib/frames"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// scriptedSubscription returns its errors and then its event. A nil error waits for the context.
+type scriptedSubscription struct {
+	errs    []error
+	event   stream.SubscriptionEvent
+	rewinds []stream.Position
+}
+
+func (s *scriptedSubscription) Next(ctx context.Context, _ int) (none stream.SubscriptionEvent, err error) {
+	if len(s.errs) == 0 {
+		return s.event, nil
+	}
+	if err, s.errs = s.errs[0], s.errs[1:]; err != nil {
+		return none, err
+	}
+	<-ctx.Done()
+	return none, ctx.Err()
+}
+
+func (s *scriptedSubscription) Rewind(to stream.Position) { s.rewinds = append(s.rewinds, to) }
+
+func (s *scriptedSubscription) Close() {}
+
+func TestDirectReaderOutlastsAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		down, gone := stream.Errorf(stream.CodeUnavailable, "no leader"), stream.Errorf(stream.CodeNotFound, "deleted")
+		s := &scriptedSubscription{errs: []error{down, nil, down}, event: stream.SubscriptionEvent{Next: 9, MillisBehind: 3, Ended: true}}
+		r := &directReader{subscription: s, next: 7}
+		_, ended, err := r.Next(t.Context())
+		if err != nil || !ended || r.Position() != 9 || r.MillisBehind() != 3 || !reflect.DeepEqual(s.rewinds, []stream.Position{7, 7, 7}) {
+			t.Errorf("ended %t at %d after rewinds to %v: %v", ended, r.Position(), s.rewinds, err)
+		}
+		s.errs = []error{gone}
+		if _, _, err := r.Next(t.Context()); !errors.Is(err, gone) {
+			t.Errorf("a deleted stream gives %v", err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		s.errs = []error{nil}
+		if _, _, err := r.Next(ctx); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("an ended context gives %v", err)
+		}
+	})
+}
+
+func TestRecordsAreVerifiedAndShareNoMemoryWithTheLog(t *testing.T) {
+	put := []stream.Record{{PartitionKey: "a", Data: []byte("1")}, {PartitionKey: "b", Data: []byte("2")}, {PartitionKey: "c", Data: []byte("3")}}
+	h := stream.BlockHeader{First: 10, ArrivedMs: 5001, Count: 3, Bytes: 6}
+	body := frames.Append(nil, frames.Fast, stream.AppendBlockBody(nil, put))
+	want := []delivery.Record{{
+		Data: []byte("2"), PartitionKey: "b", ArrivedMs: 5001, Sequence: stream.Sequence{CreatedSec: 4, Position: 11, ArrivedSec: 5, Shard: 2},
+	}}
+	for _, stored := range [][]byte{stream.AppendBlock(nil, h, put), stream.AppendCompressedBlock(nil, h, body, stream.ShardID{}, nil)} {
+		block, err := stream.ParseCompressedBlock(stored)
+		if err != nil {
+			t.Fatal(err)
+		}
+		event := stream.SubscriptionEvent{Blocks: []stream.ReadBlock{{Block: block, First: 11, Last: 11}}}
+		event.Shard.ID.Index, event.Shard.Start.CreatedSec = 2, 4
+		got, err := recordsOf(&event)
+		clear(stored[len(stored)-10:])
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v: %v", got, err)
+		}
+		if _, err := recordsOf(&event); stream.CodeOf(err) != stream.CodeCorrupt {
+			t.Errorf("a corrupted block gives %v", err)
+		}
+	}
+}
