@@ -3,14 +3,16 @@ import { plainName } from "../../api";
 import { navigate } from "../../app/router";
 import { RecordDistribution } from "../../gen/runnel/v1/stream_pb";
 import { Button, Card, CodeBlock, confirm, Facts, fmt, toast } from "../../ui";
+import { CompressionDialog, compressionText, useCompression } from "./compression";
 import { isActive, isOnDemand, modeName, retention, streams, type TabProps } from "./data";
-import { capText, useStoredSize } from "./storage";
+import { capText, ratio, useStoredSize } from "./storage";
 import { ModeDialog, RecordSizeDialog, ReshardDialog, RetentionDialog } from "./streamDialogs";
 import { Tags } from "./Tags";
 
 export function SettingsTab({ stream, onChange }: TabProps) {
   const [editing, setEditing] = useState("");
   const storage = useStoredSize(stream);
+  const compression = useCompression(stream);
   const name = plainName(stream.name);
   const settings = [
     { label: "Capacity mode", value: modeName(stream), Dialog: ModeDialog },
@@ -53,6 +55,17 @@ export function SettingsTab({ stream, onChange }: TabProps) {
                 </dd>
               </div>
             ))}
+            {compression.data && (
+              <div>
+                <dt class="muted">Compression</dt>
+                <dd>
+                  {compressionText(compression.data)}
+                  <Button small onClick={() => setEditing("Compression")}>
+                    Change <span class="sr-only">compression</span>
+                  </Button>
+                </dd>
+              </div>
+            )}
           </dl>
         </Card>
         <Card title="Details">
@@ -66,6 +79,8 @@ export function SettingsTab({ stream, onChange }: TabProps) {
                   stream.distribution === RecordDistribution.AUTO ? "Even, without ordering" : "By partition key",
                 ],
                 ["Warm throughput", stream.warmMibps ? `${fmt.number(stream.warmMibps)} MiB/s` : "None"],
+                ["Uncompressed size", storage?.size && fmt.bytes(Number(storage.size.uncompressedBytes))],
+                ["Compression ratio", ratio(storage?.size)],
                 ["Storage cap", storage && capText(storage.size?.cap)],
                 ["Account's storage cap", storage && capText(storage.accountCap)],
               ]}
@@ -83,6 +98,14 @@ export function SettingsTab({ stream, onChange }: TabProps) {
         </div>
       </Card>
       {Editor && <Editor stream={stream} onChange={onChange} onClose={() => setEditing("")} />}
+      {editing === "Compression" && compression.data && (
+        <CompressionDialog
+          stream={stream}
+          current={compression.data}
+          onChange={compression.refresh}
+          onClose={() => setEditing("")}
+        />
+      )}
     </>
   );
 }

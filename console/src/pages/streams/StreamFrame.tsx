@@ -4,7 +4,7 @@ import { links, path } from "../../app/router";
 import { type Stream, StreamStatus } from "../../gen/runnel/v1/stream_pb";
 import { Button, Card, Empty, fmt, Loaded, Notice, Page, StatusBadge, Tabs } from "../../ui";
 import { modeName, retention, streams } from "./data";
-import { FullNotice, stored, useStoredSize } from "./storage";
+import { FullNotice, ratio, stored, useStoredSize } from "./storage";
 
 interface Props {
   /** The stream's plain name. */
@@ -53,7 +53,8 @@ export function StreamFrame({ name, tab, actions, children }: Props) {
       description={
         stream
           ? `${modeName(stream)} · ${fmt.plural(stream.openShards, "open shard")} · keeps records for ${retention(stream)}` +
-            (size ? ` · stores ${stored(size)}` : "")
+            (size ? ` · stores ${stored(size)}` : "") +
+            (size && size.uncompressedBytes > size.bytes ? `, compressed ${ratio(size)}` : "")
           : "\u00a0"
       }
     >

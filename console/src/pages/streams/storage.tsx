@@ -32,6 +32,11 @@ export function stored({ bytes, partial, cap }: StoredSize): string {
   return `${partial ? "≥ " : ""}${fmt.bytes(Number(bytes))}${cap ? ` of ${fmt.bytes(Number(cap.maxBytes))}` : ""}`;
 }
 
+/** Returns the compression ratio, or nothing for an empty stream. */
+export function ratio(size?: StoredSize): string | undefined {
+  return size?.bytes ? `${(Number(size.uncompressedBytes) / Number(size.bytes)).toFixed(1)} to 1` : undefined;
+}
+
 export const isFull = (size?: StoredSize) => !!size?.cap && !size.cap.expire && size.bytes >= size.cap.maxBytes;
 
 export function capText(cap?: Cap): string {
