@@ -8,6 +8,9 @@ const ofStreams = `{stream!~".+/firehose/.+"}`
 // recordsPut takes the greatest of a shard's replicas, which all count what is put.
 const recordsPut = `sum by (stream) (max by (stream, shard) (rate(runnel_shard_in_records_total` + ofStreams + `[1m])))`
 
+// storedBytes adds up the parts that the leaders of a stream's shards report.
+const storedBytes = `sum by (stream) (runnel_stream_stored_bytes` + ofStreams + `)`
+
 var streams = board{"runnel-streams", "Runnel: streams", []row{
 	{"Writes", []graph{
 		{
@@ -27,6 +30,16 @@ var streams = board{"runnel-streams", "Runnel: streams", []row{
 		{
 			"Bytes written, top 10 shards", units.BytesPerSecondSI, "If one shard is far above the rest of its stream, a few partition keys carry most records. Use better distributed keys, or split the shard.",
 			[]line{{`topk(10, max by (stream, shard) (rate(runnel_shard_in_bytes_total` + ofStreams + `[1m])))`, "{{stream}} {{shard}}"}},
+		},
+	}},
+	{"Storage", []graph{
+		{
+			"Stored bytes", units.BytesSI, "One copy of the unexpired records, local or tiered. To store less, run `runnel stream update` with a shorter --retention or with --compression small.",
+			[]line{{storedBytes, "{{stream}}"}},
+		},
+		{
+			"Compression ratio", units.Short, "Uncompressed bytes for each stored byte. If it stays at 1, check the setting with `runnel stream describe`, and put records in larger batches.",
+			[]line{{`sum by (stream) (runnel_stream_uncompressed_bytes` + ofStreams + `) / (` + storedBytes + ` > 0)`, "{{stream}}"}},
 		},
 	}},
 	{"AWS API", []graph{
