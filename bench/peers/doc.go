@@ -4,7 +4,7 @@
 // write. Runnel always syncs.
 //
 // In each round, the systems take turns with the same payloads, keys and callers. Each is first warmed up until
-// its rate stops rising. What was acknowledged is read back and compared.
+// its rate stops rising and its JIT compilers, if any, are quiet. What was acknowledged is read back and compared.
 //
 //   - The replay loads time that read, from a cold page cache.
 //   - The fan-out loads time the delivery of new records to 20 subscribers, and check each subscriber's records.

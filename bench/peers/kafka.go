@@ -56,8 +56,10 @@ log.initial.task.delay.ms=1000
 offsets.topic.replication.factor=3
 `
 
-// What Kafka's own start script gives a broker.
-var kafkaJVM = strings.Fields("-Xmx1G -Xms1G -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent -Djava.awt.headless=true")
+// What Kafka's own start script gives a broker. The last flag keeps idle compiler threads from exiting, which
+// would lose their CPU time.
+var kafkaJVM = strings.Fields("-Xmx1G -Xms1G -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent -Djava.awt.headless=true" +
+	" -XX:-UseDynamicNumberOfCompilerThreads")
 
 const kafkaCluster = "cnVubmVsLXBlZXJzLTAwMA" // any id will do
 

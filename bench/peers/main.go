@@ -30,7 +30,7 @@ type options struct {
 }
 
 // quickDefaults are the flags that -quick stands for.
-var quickDefaults = []string{"-rounds=3", "-warm=1s", "-length=4s", "-fill=700"}
+var quickDefaults = []string{"-rounds=3", "-warm=1s", "-length=3s", "-fill=700"}
 
 func parseOptions(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
@@ -41,8 +41,8 @@ func parseOptions(args []string) (o options, err error) {
 	flags.StringVar(&o.systems, "systems", "", "semicolon-separated `NAMES` of the systems to run (default all): "+strings.Join(systemNames(), "; "))
 	flags.IntVar(&o.rounds, "rounds", 5, "`COUNT` of rounds, each of which runs every system once; 0 only prints the samples in -results")
 	flags.DurationVar(&o.length, "length", 5*time.Second, "`DURATION` of each measurement; delivery to files runs three times as long")
-	flags.DurationVar(&o.warm, "warm", 3*time.Second, "minimum `DURATION` of each warm-up, which lasts until the rate stops rising; Kafka and kinesalite have a longer minimum in their first round")
-	flags.DurationVar(&o.warmMax, "warm-max", time.Minute, "maximum `DURATION` of each warm-up; overrides every minimum")
+	flags.DurationVar(&o.warm, "warm", 3*time.Second, "minimum `DURATION` of each warm-up, which lasts until the rate stops rising and JIT compilers are quiet; Kafka and kinesalite have a longer minimum in their first round")
+	flags.DurationVar(&o.warmMax, "warm-max", 2*time.Minute, "maximum `DURATION` of each warm-up; overrides every minimum; Kafka gets a third of it for each load after its first")
 	flags.UintVar(&o.fanOutRate, "fanout-rate", 0, "`RECORDS` to put per second in fanout-latency and fanout-light (default half of a rate that the fanout load measures)")
 	flags.StringVar(&o.profiles, "profiles", "", "save CPU profiles of Runnel's nodes and of this client below `DIR`, for each measurement of Runnel; profiling lowers the rates")
 	flags.StringVar(&o.results, "results", "", "JSON `FILE` to add the samples to; its existing samples are included in the tables")

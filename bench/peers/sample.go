@@ -23,7 +23,8 @@ type sample struct {
 	P99     float64 `json:"p99Seconds,omitempty"`
 	CPU     float64 `json:"serverCpuSeconds"` // until nothing was left to write
 	LoadCPU float64 `json:"loadCpuSeconds"`
-	IdleCPU float64 `json:"idleCpuSeconds"` // of the systems that waited for their turn
+	IdleCPU float64 `json:"idleCpuSeconds"`          // of the systems that waited for their turn
+	JITCPU  float64 `json:"jitCpuSeconds,omitempty"` // of the servers' compilers, during the load
 	Written int64   `json:"writtenBytes"`
 	Read    int64   `json:"readBytes"`            // from the disk
 	Entry   int     `json:"entryBytes,omitempty"` // the mean size of Runnel's log entries, which the bare loop writes too
@@ -71,7 +72,9 @@ func (t *turn) account(ctx context.Context, l load, do func() (harness.Outcome, 
 		return sample{}, err
 	}
 	ownBefore, idleBefore, errBefore := t.otherCPU()
+	compiled := t.servers.CompilerCPU()
 	o, err := do()
+	compiled = t.servers.CompilerCPU() - compiled
 	ownAfter, idleAfter, errAfter := t.otherCPU()
 	if err := errors.Join(err, errBefore, errAfter, saveProfiles(), t.settle(ctx)); err != nil {
 		return sample{}, err
@@ -79,6 +82,7 @@ func (t *turn) account(ctx context.Context, l load, do func() (harness.Outcome, 
 	after, logAfter, err := t.usage(ctx)
 	s, used := newSample(o, l, t.name, t.round), after.Since(before)
 	s.CPU, s.LoadCPU, s.IdleCPU = used.CPU.Seconds(), (ownAfter - ownBefore).Seconds(), (idleAfter - idleBefore).Seconds()
+	s.JITCPU = compiled.Seconds()
 	s.Read, s.Written = used.Read, max(0, used.Written-used.Canceled+logAfter.unflushed-logBefore.unflushed)
 	s.WarmUp, s.Capped, s.Steps = t.warmUp.Took.Seconds(), t.warmUp.Capped, t.warmUpSteps
 	if entries := logAfter.entries - logBefore.entries; entries > 0 {

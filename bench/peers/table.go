@@ -80,6 +80,9 @@ func warmUps(samples map[int]sample) string {
 			note = " (capped)"
 		}
 	}
+	if cores := spreadIn(samples, func(s sample) float64 { return s.JITCPU / s.Seconds }); cores.Max > 0 {
+		note += fmt.Sprintf("; JIT then used %.2f cores", cores.Median)
+	}
 	if longest == 0 {
 		return ""
 	}

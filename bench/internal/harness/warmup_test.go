@@ -34,3 +34,25 @@ func TestWarmUpEndsWhenTheRateStopsRising(t *testing.T) {
 		})
 	}
 }
+
+func TestWarmUpWaitsForCompilersDespiteAFlatRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begun := time.Now()
+		halfACore := func() time.Duration { return min(time.Since(begun), 40*time.Second) / 2 }
+		got, err := WarmUp{Max: time.Minute, Window: 2, CompilerCPU: halfACore}.Run(func() (float64, error) {
+			time.Sleep(time.Second)
+			return 50, nil
+		})
+		if want := (Warmed{Took: 42 * time.Second, Rate: 50}); err != nil || got != want {
+			t.Errorf("got %+v, %v; want %+v", got, err, want)
+		}
+	})
+}
+
+func TestOnlyCompilerThreadsAreCounted(t *testing.T) {
+	for name, want := range map[string]time.Duration{"C2 CompilerThre": 3 * time.Second, "GC Thread#0": 0} {
+		if got := compilerTime("71 (" + name + ") S 1 70 70 0 -1 4194368 912 0 0 0 280 20 0 0 20 0"); got != want {
+			t.Errorf("%s: got %v, want %v", name, got, want)
+		}
+	}
+}
