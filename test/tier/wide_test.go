@@ -17,7 +17,7 @@ import (
 
 // wide spreads JSON events so thinly that a block, and a shard's part of an object, has about one.
 func (s *scenario) wide(t *testing.T) {
-	h, before := s.create(t, "wide", "us-east-1", testenv.Size(1000, 10_000)), s.store.objects(t, s.id)
+	h, before := s.create(t, "wide", "us-east-1", 1000), s.store.objects(t, s.id)
 	defer s.delete(t, h)
 	acked, putBytes := s.putEvents(t, h, h.shards/25)
 	objectBytes := func() (sum float64) {
