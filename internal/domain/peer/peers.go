@@ -12,7 +12,10 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
+
+	"github.com/runnel-io/runnel/internal/lib/bufpool"
 )
 
 // Config is what Peers need to know. Its functions are called for every
@@ -189,6 +192,7 @@ func (p *Peers) dial(addr, node string) (*grpc.ClientConn, error) {
 		grpc.WithInitialConnWindowSize(connWindow),
 		grpc.WithReadBufferSize(socketBuffer),
 		grpc.WithWriteBufferSize(socketBuffer),
+		experimental.WithBufferPool(bufpool.Pool{}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
 		grpc.WithChainUnaryInterceptor(p.introduceCall(node)),
 		grpc.WithChainStreamInterceptor(p.introduceStream(node)),
@@ -212,6 +216,7 @@ func (p *Peers) ServerOptions() []grpc.ServerOption {
 		grpc.InitialConnWindowSize(connWindow),
 		grpc.ReadBufferSize(socketBuffer),
 		grpc.WriteBufferSize(socketBuffer),
+		experimental.BufferPool(bufpool.Pool{}),
 		grpc.ChainUnaryInterceptor(p.admitCall),
 		grpc.ChainStreamInterceptor(p.admitStream),
 	}

@@ -5,6 +5,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/runnel-io/runnel/internal/lib/bufpool"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -36,7 +37,7 @@ type PutAnswer struct {
 }
 
 func (a *PutAnswer) encode() mem.BufferSlice {
-	pool := mem.DefaultBufferPool()
+	pool := bufpool.Pool{}
 	buf := pool.Get(32 + len(a.Results)*(sequenceMax+4))
 	b := appendVarintField((*buf)[:0], answerID, a.ID)
 	for i := range a.Results {
@@ -84,7 +85,7 @@ func appendError(b []byte, num protowire.Number, e *stream.Error) []byte {
 }
 
 func (a *PutAnswer) decode(data mem.BufferSlice) error {
-	buf := data.MaterializeToBuffer(mem.DefaultBufferPool())
+	buf := data.MaterializeToBuffer(bufpool.Pool{})
 	defer buf.Free()
 	*a = PutAnswer{Results: a.Results[:0]}
 	return each(buf.ReadOnlyData(), func(f field) error {

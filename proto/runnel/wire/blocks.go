@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/runnel-io/runnel/internal/lib/bufpool"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -109,14 +110,14 @@ func (w *chunkWriter) grow() {
 		w.buf = make([]byte, 0, w.left)
 		return
 	}
-	w.pooled = chunkPool{}.Get(chunkBytes)
+	w.pooled = bufpool.Pool{}.Get(chunkBytes)
 	w.buf = (*w.pooled)[:0]
 }
 
 func (w *chunkWriter) flush() mem.BufferSlice {
 	if w.pooled != nil {
 		*w.pooled = w.buf
-		w.out = append(w.out, mem.NewBuffer(w.pooled, chunkPool{}))
+		w.out = append(w.out, mem.NewBuffer(w.pooled, bufpool.Pool{}))
 	} else if len(w.buf) > 0 {
 		w.out = append(w.out, mem.SliceBuffer(w.buf))
 	}
@@ -125,14 +126,6 @@ func (w *chunkWriter) flush() mem.BufferSlice {
 }
 
 const chunkBytes = 32 << 10
-
-var chunks = sync.Pool{New: func() any { b := make([]byte, chunkBytes); return &b }}
-
-// chunkPool differs from gRPC's default pool in that it does not clear its buffers.
-type chunkPool struct{}
-
-func (chunkPool) Get(int) *[]byte { return chunks.Get().(*[]byte) }
-func (chunkPool) Put(b *[]byte)   { chunks.Put(b) }
 
 // Read is a ReadRecordsResponse on its way out. Sent is called when it is on the
 // wire. After the end of the connection it may not be called.
@@ -181,7 +174,7 @@ func (p *Push) encode() mem.BufferSlice {
 		rest = appendVarintField(rest, pushForwarded, 1)
 	}
 	if whole := 1 + maxVarint + size + len(rest) + len(p.Blocks)*blockFraming; whole < pooledBelow {
-		buf := mem.DefaultBufferPool().Get(max(whole, leastPooled))
+		buf := bufpool.Pool{}.Get(max(whole, leastPooled))
 		msg := appendBytesHead((*buf)[:0], pushMessage, size+len(rest))
 		for i := range p.Blocks {
 			b := &p.Blocks[i]
@@ -197,16 +190,16 @@ func (p *Push) encode() mem.BufferSlice {
 // leastPooled is how large a buffer must be for gRPC to give it back.
 const leastPooled = 2 << 10
 
-// pooled gives buffers back to where gRPC has its own, and tells so if it is set.
+// pooled is bufpool.Pool with a function, which may be nil, that is called when a buffer is returned.
 type pooled func()
 
-func (pooled) Get(n int) *[]byte { return mem.DefaultBufferPool().Get(n) }
+func (pooled) Get(n int) *[]byte { return bufpool.Pool{}.Get(n) }
 
 func (p pooled) Put(b *[]byte) {
 	if p != nil {
 		p()
 	}
-	mem.DefaultBufferPool().Put(b)
+	bufpool.Pool{}.Put(b)
 }
 
 // last makes the end of a message a buffer that tells when it is sent.

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/runnel-io/runnel/internal/lib/bufpool"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -171,14 +172,8 @@ func (p *PutBatch) Free() {
 	p.Entries, p.Compressed = p.Entries[:0], nil
 }
 
-// batchPool lends buffers for received batches. gRPC's own pool has nothing between
-// 32 KiB and 1 MiB, and batches are in flight by the hundreds.
-var batchPool = mem.NewTieredBufferPool(
-	4<<10, 16<<10, 32<<10, 64<<10, 128<<10, 192<<10, 256<<10, 384<<10, 512<<10, 640<<10, 768<<10, 1<<20,
-)
-
 func (p *PutBatch) decode(data mem.BufferSlice) error {
-	p.buf = data.MaterializeToBuffer(batchPool)
+	p.buf = data.MaterializeToBuffer(bufpool.Pool{})
 	p.ID, p.Stream, p.Entries, p.Announced, p.keys = 0, "", p.Entries[:0], 0, p.keys[:0]
 	p.Once, p.IsOnce, p.Trace = stream.Once{}, false, ""
 	p.Compressed, p.ReportCodec = nil, false

@@ -10,10 +10,10 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/runnel-io/runnel/internal/domain/precompressed"
+	"github.com/runnel-io/runnel/internal/lib/bufpool"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -29,7 +29,7 @@ const (
 	sizesField, framesField = 1, 2 // of CompressedRecords
 )
 
-var pool = mem.NewTieredBufferPool(4<<10, 16<<10, 32<<10, 64<<10, 96<<10, 128<<10, 192<<10, 256<<10, 384<<10, 512<<10, 768<<10, maxBytes)
+var pool bufpool.Pool
 
 // Batch is the compressed part of one put. The zero value is empty, and Free makes it reusable.
 type Batch struct {
