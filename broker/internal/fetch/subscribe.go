@@ -8,7 +8,6 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/internal/throttle"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -35,6 +34,7 @@ type Subscription struct {
 	forwarded    bool          // another node served it
 
 	acceptCompressed bool
+	waiting          *waitScope // of the last wait for records, or nil
 
 	reportExpired bool
 	unreadSinceMs int64 // no record from next on arrived earlier
@@ -269,13 +269,16 @@ func (svc *Service) withoutDeadline(next context.Context, timeout time.Duration)
 // await waits until the local replica may have more records or the claim is due. The next read reports
 // any error.
 func (s *Subscription) await(ctx context.Context, p Part) (Part, error) {
-	waiting, cancel := ctx, context.CancelFunc(func() {})
-	if s.claim != nil {
-		waiting, cancel = context.WithTimeout(ctx, ClaimEvery)
+	if !s.waiting.serves(ctx) {
+		var timeout time.Duration
+		if s.claim != nil {
+			timeout = ClaimEvery
+		}
+		s.waiting.close()
+		s.waiting = s.svc.newWaitScope(ctx, timeout)
 	}
-	defer cancel()
 	if g := s.svc.groups.Get(s.r.Shard.Group); g != nil {
-		_ = s.svc.waitFor(waiting, s.r, g, p.Next) // p.Next is past any expired records
+		_ = s.svc.waitForChange(s.waiting.ctx, s.r, g, p.Next) // p.Next is past any expired records
 	}
 	return p, ctx.Err()
 }
@@ -345,68 +348,13 @@ func (s *Subscription) continuation() stream.Sequence {
 // Idle returns an event without records, to keep an idle subscriber informed.
 func (s *Subscription) Idle() stream.SubscriptionEvent { return s.event(Part{}) }
 
-// waitFor returns when a read from next may have a different result.
-func (svc *Service) waitFor(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, next stream.Position) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stop := context.AfterFunc(svc.cluster.Context(), cancel)
-	defer stop()
-	st, err := svc.state(r, g)
-	if err != nil {
-		return err
-	}
-	if st.Phase == shardlog.Closed && next > st.LastPosition {
-		err = svc.waitForChildren(ctx, r)
-	} else {
-		err = svc.waitForRecords(ctx, r, g, next)
-	}
-	if err != nil && svc.cluster.Context().Err() != nil {
-		return cluster.ErrStopping
-	}
-	return svc.readError(r, err)
-}
-
-// leadershipPollInterval is how often a waiting reader checks that this node still leads, because
-// losing leadership does not wake it.
-const leadershipPollInterval = 500 * time.Millisecond
-
-func (svc *Service) waitForRecords(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, next stream.Position) error {
-	if svc.cluster.Standalone() {
-		return g.Machine.Wait(ctx, r.Shard.ID, next)
-	}
-	brief, cancel := context.WithTimeout(ctx, leadershipPollInterval)
-	defer cancel()
-	err := g.Machine.Wait(brief, r.Shard.ID, next)
-	if err != nil && brief.Err() != nil && ctx.Err() == nil {
-		return nil
-	}
-	return err
-}
-
-// waitForChildren waits until the shard map lists the shard as closed.
-func (svc *Service) waitForChildren(ctx context.Context, r shardgroup.ShardRef) error {
-	for {
-		now, ok := svc.meta.StreamByID(r.Stream.ID)
-		if !ok {
-			return svc.account.ShardGone(r.Shard.ID.Index, r.Stream.Name)
-		}
-		if sh, ok := now.Shard(r.Shard.ID.Index); !ok || sh.Phase == metadata.Closed {
-			return nil
-		}
-		select {
-		case <-now.Superseded():
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
 // Close ends the subscription.
 func (s *Subscription) Close() {
 	if s.claim != nil && !s.closed {
 		s.claim.release()
 	}
 	s.pace.Close()
+	s.waiting.close()
 	s.closed = true
 }
 
