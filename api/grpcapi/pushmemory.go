@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -28,8 +29,9 @@ var errSlow = stream.Errorf(stream.CodeOverloaded, "subscription closed: the sub
 // the wire yet. Who lags behind borrows before it reads. A subscriber that does not
 // take what it is sent keeps its loan, until somebody has waited for it too long.
 type pushMemory struct {
-	most int64
-	free *memory.Share
+	most  int64
+	free  *memory.Share
+	turns flow.Turns
 
 	mu    sync.Mutex
 	subs  int
@@ -37,7 +39,7 @@ type pushMemory struct {
 }
 
 func newPushMemory(share *memory.Share) *pushMemory {
-	return &pushMemory{most: share.Max(), free: share}
+	return &pushMemory{most: share.Max(), free: share, turns: flow.NewTurns()}
 }
 
 // join and leave count subscriptions.
@@ -56,6 +58,19 @@ func (m *pushMemory) share() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return min(max(int(m.free.Capacity())/(2*max(m.subs, 1)), leastPush), pushBytes)
+}
+
+// replayShare is share for a subscription that is far behind. Among many, it waits for a turn in which it
+// may read more. Such messages take at most half of the memory, because their subscribers may stall.
+func (m *pushMemory) replayShare(ctx context.Context) (bytes int, end func(), err error) {
+	if bytes = m.share(); bytes >= flow.TurnBytes {
+		return bytes, func() {}, nil
+	}
+	end, err = m.turns.Take(ctx)
+	if m.free.Used() < m.free.Capacity()/2 {
+		bytes = flow.TurnBytes
+	}
+	return bytes, end, err
 }
 
 // loan is memory of one message.

@@ -23,8 +23,10 @@ import (
 const (
 	// lagsFrom is how many milliseconds a subscriber is behind whose next records may not be in
 	// memory any more.
-	lagsFrom  = 100
-	maxHolder = 128
+	lagsFrom = 100
+	// replaysFrom is the lag in milliseconds from which throughput matters more than latency.
+	replaysFrom = 2000
+	maxHolder   = 128
 )
 
 type subscribeStream = grpc.BidiStreamingServer[runnelv1.SubscribeRequest, runnelv1.SubscribeResponse]
@@ -229,7 +231,16 @@ var ended = func() context.Context {
 
 // read takes what is there already. It borrows the memory first.
 func (p *pusher[S]) read(ctx context.Context, have uint64) (pushed, error) {
-	want := int(min(have, uint64(max(p.service.pushes.share(), p.block))))
+	share := p.service.pushes.share()
+	if p.behind > replaysFrom {
+		bytes, end, err := p.service.pushes.replayShare(ctx)
+		if err != nil {
+			return pushed{}, err
+		}
+		defer end()
+		share = bytes
+	}
+	want := int(min(have, uint64(max(share, p.block))))
 	l, err := p.service.pushes.borrow(ctx, want, p.end)
 	if err != nil {
 		return pushed{}, err
