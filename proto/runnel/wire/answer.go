@@ -63,10 +63,12 @@ func appendResult(b []byte, r *PutResult) []byte {
 		sub := appendError(nil, resultError, r.Err)
 		return append(appendBytesHead(b, answerResults, len(sub)), sub...)
 	}
-	var room [sequenceMax]byte
-	seq := appendSequence(room[:0], r.Sequence)
-	b = appendBytesHead(b, answerResults, sizeBytesField(len(seq)))
-	return append(appendBytesHead(b, resultSequence, len(seq)), seq...)
+	// Both lengths fit in one byte, so they can be filled in afterwards.
+	at := len(b)
+	b = append(b, tagByte(answerResults, protowire.BytesType), 0, tagByte(resultSequence, protowire.BytesType), 0)
+	b = appendSequence(b, r.Sequence)
+	b[at+1], b[at+3] = byte(len(b)-at-2), byte(len(b)-at-4)
+	return b
 }
 
 func appendSequence(b []byte, s stream.Sequence) []byte {
@@ -88,7 +90,9 @@ func (a *PutAnswer) decode(data mem.BufferSlice) error {
 	buf := data.MaterializeToBuffer(bufpool.Pool{})
 	defer buf.Free()
 	*a = PutAnswer{Results: a.Results[:0]}
-	return each(buf.ReadOnlyData(), func(f field) error {
+	msg := buf.ReadOnlyData()
+	a.ID, msg = cutVarint(msg, answerID)
+	return each(a.cutCanonicalResults(msg), func(f field) error {
 		switch {
 		case f.is(answerID, protowire.VarintType):
 			a.ID = f.v

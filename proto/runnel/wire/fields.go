@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"encoding/binary"
 	"errors"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -62,15 +63,16 @@ func (f field) is(num protowire.Number, typ protowire.Type) bool {
 	return f.num == num && f.typ == typ
 }
 
+// appendVarintField and appendBytesHead are for field numbers below 16.
 func appendVarintField(b []byte, num protowire.Number, v uint64) []byte {
 	if v == 0 {
 		return b
 	}
-	return protowire.AppendVarint(protowire.AppendTag(b, num, protowire.VarintType), v)
+	return binary.AppendUvarint(append(b, tagByte(num, protowire.VarintType)), v)
 }
 
 func appendBytesHead(b []byte, num protowire.Number, size int) []byte {
-	return protowire.AppendVarint(protowire.AppendTag(b, num, protowire.BytesType), uint64(size))
+	return binary.AppendUvarint(append(b, tagByte(num, protowire.BytesType)), uint64(size))
 }
 
 // sizeBytesField is the size of a length-delimited field with size bytes, for

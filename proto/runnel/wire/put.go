@@ -58,8 +58,8 @@ func AppendEntry(b []byte, e *PutEntry) []byte {
 	}
 	if e.HasHash {
 		b = appendBytesHead(b, entryHash, hashSize)
-		b = protowire.AppendFixed64(protowire.AppendTag(b, hashHi, protowire.Fixed64Type), e.Hash.Hi)
-		b = protowire.AppendFixed64(protowire.AppendTag(b, hashLo, protowire.Fixed64Type), e.Hash.Lo)
+		b = protowire.AppendFixed64(append(b, tagByte(hashHi, protowire.Fixed64Type)), e.Hash.Hi)
+		b = protowire.AppendFixed64(append(b, tagByte(hashLo, protowire.Fixed64Type)), e.Hash.Lo)
 	}
 	if len(e.Data) > 0 {
 		b = append(appendBytesHead(b, entryData, len(e.Data)), e.Data...)
@@ -186,6 +186,13 @@ func (p *PutBatch) decode(data mem.BufferSlice) error {
 
 func (p *PutBatch) parse(msg []byte) error {
 	for len(msg) > 0 {
+		if entry, rest := cutBytes(msg, putRecords); entry != nil {
+			if err := p.entry(entry); err != nil {
+				return err
+			}
+			msg = rest
+			continue
+		}
 		f, rest, err := next(msg)
 		if err != nil {
 			return err
@@ -228,9 +235,10 @@ func (p *PutBatch) entry(msg []byte) error {
 	if len(p.Entries) > stream.MaxPutRecords {
 		return nil // one too many is enough to be refused; millions of empty ones would not fit into memory
 	}
-	var e PutEntry
-	var key []byte
-	for len(msg) > 0 {
+	p.Entries = append(p.Entries, PutEntry{})
+	e := &p.Entries[len(p.Entries)-1]
+	key, done := parseCanonicalEntry(msg, e)
+	for !done && len(msg) > 0 {
 		f, rest, err := next(msg)
 		if err != nil {
 			return err
@@ -253,7 +261,6 @@ func (p *PutBatch) entry(msg []byte) error {
 	}
 	p.keys = binary.BigEndian.AppendUint32(p.keys, uint32(len(key)))
 	p.keys = append(p.keys, key...)
-	p.Entries = append(p.Entries, e)
 	return nil
 }
 
