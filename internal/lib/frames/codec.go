@@ -2,6 +2,7 @@ package frames
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -58,7 +59,9 @@ func (c Codec) expand(plain, stored []byte) (err error) {
 	switch c {
 	case Fast:
 		// Decode would allocate whatever size the block claims, and also accept other formats.
-		if ok, size, err := minlz.IsMinLZ(stored); err != nil || !ok || size != len(plain) {
+		// A block of MinLZ 1.0 begins with a zero and its size.
+		var header [1 + binary.MaxVarintLen32]byte
+		if !bytes.HasPrefix(stored, binary.AppendUvarint(header[:1], uint64(len(plain)))) {
 			return errOtherSize
 		}
 		out, err = minlz.Decode(plain, stored)
