@@ -386,7 +386,11 @@ func (c *Coalescer) step() bool {
 const maxControls = 8
 
 func (c *Coalescer) mayAppend() bool {
-	worth := c.inFlight == 0 || c.queue.bytes >= int64(c.cfg.EntryBytes/worthPart)
+	enough := c.cfg.EntryBytes / worthPart
+	if c.compressor.halved { // such entries leave the disk little to do, and shrink more if they are larger
+		enough = c.cfg.EntryBytes
+	}
+	worth := c.inFlight == 0 || c.queue.bytes >= int64(enough)
 	if c.controls > 0 || c.inFlight >= c.cfg.InFlight || !worth {
 		return false
 	}

@@ -28,6 +28,7 @@ type compressor struct {
 	chosen  []*block // of the current entry
 	buffers []*buffers
 	backoff backoff
+	halved  bool // the latest entry shrank to less than half
 }
 
 // buffers hold the compressed bodies of one worker until the entry is encoded.

@@ -51,6 +51,7 @@ func (c *Coalescer) proposeAppend(f *flight) {
 	}
 	encoded := entry.Finish(c.term, command)
 	f.bytes = encoded.Len()
+	c.compressor.halved = f.bytes < c.filler.size/2
 	c.release(f)
 	c.send(f, encoded)
 }
