@@ -2,7 +2,6 @@ package ingest
 
 import (
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/compression"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 )
 
@@ -16,11 +15,5 @@ func (svc *Service) Codec(name string) frames.Codec {
 
 // codecOf returns the codec for a stream's new records.
 func (svc *Service) codecOf(s *metadata.Stream) frames.Codec {
-	switch svc.meta.Compression(s) {
-	case compression.Fast:
-		return frames.Fast
-	case compression.Small:
-		return frames.Small
-	}
-	return frames.None
+	return svc.meta.Compression(s).Codec()
 }

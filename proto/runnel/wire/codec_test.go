@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 	"time"
 
@@ -68,16 +69,37 @@ func FuzzUnmarshal(f *testing.F) {
 			if want, err := ToOnce(req.GetOnce()); err == nil && (!batch.IsOnce || batch.Once != want) {
 				t.Errorf("the codec reads %+v, the library %+v", batch.Once, want)
 			}
+			for i, e := range batch.Entries {
+				want := req.GetRecords()[i]
+				hash := want.GetExplicitHashKey()
+				sameHash := e.HasHash == (hash != nil) && e.Hash == stream.HashKey{Hi: hash.GetHi(), Lo: hash.GetLo()}
+				if !sameHash || e.PartitionKey != want.GetPartitionKey() || !bytes.Equal(e.Data, want.GetData()) {
+					t.Errorf("the codec reads %+v, the library %v", e, want)
+				}
+			}
 		}
-		_ = Codec().Unmarshal(slice(b), &PutAnswer{}) // does not panic
+		var answer PutAnswer
+		var resp runnelv1.PutStreamResponse
+		if Codec().Unmarshal(slice(b), &answer) == nil && proto.Unmarshal(b, &resp) == nil {
+			if answer.ID != resp.GetId() || answer.Codec != resp.GetCodec() || !slices.EqualFunc(answer.Results, resp.GetResults(), sameResult) {
+				t.Errorf("the codec reads %+v, the library %v", answer, &resp)
+			}
+		}
 	})
+}
+
+func sameResult(r PutResult, m *runnelv1.PutResult) bool {
+	s := m.GetSequence()
+	return (r.Err != nil) == (m.GetError() != nil) && r.Sequence == stream.Sequence{
+		CreatedSec: s.GetCreatedSec(), Position: stream.Position(s.GetPosition()), ArrivedSec: s.GetArrivedSec(), Shard: s.GetShard(),
+	}
 }
 
 // What a client sends is what the library reads.
 func TestPutMessage(t *testing.T) {
 	entries := AppendEntry(nil, &PutEntry{PartitionKey: "k", Data: []byte("d")})
 	for _, once := range []*stream.Once{nil, {Producer: stream.ProducerID{1, 2}, Epoch: 3, Sequence: 1 << 62, Shard: 1 << 31, Age: time.Nanosecond}} {
-		m := &PutMessage{ID: 7, Stream: "s", Once: once, Trace: "00-1-2-01", Entries: &entries, Pool: mem.NopBufferPool{}}
+		m := &PutMessage{ID: 7, Stream: "s", Once: once, Trace: "00-1-2-01", Entries: &entries, Pool: mem.NopBufferPool{}, ReportCodec: once != nil}
 		b, err := Codec().Marshal(m)
 		if err != nil || b.Len() != m.Len() {
 			t.Fatalf("%d bytes instead of %d, %v", b.Len(), m.Len(), err)
