@@ -21,6 +21,7 @@ func (c contender) runsAny(loads ...load) bool {
 const (
 	runnelThree  = "Runnel, 3 nodes"
 	runnelOnce   = "Runnel, 3 nodes, producer" // each record once, as Kafka's idempotent producer
+	runnelSmall  = "Runnel, 3 nodes, compressing producer"
 	runnelStrict = "Runnel, 3 nodes, strict auth"
 	runnelOne    = "Runnel, 1 node"
 	runnelPolled = "Runnel, 1 node, polling"
@@ -130,7 +131,8 @@ func contenders(program, dir string, nats natsWay) []contender {
 	)
 	return []contender{
 		{name: runnelThree, system: three, loads: liveAndReplay, more: []load{large, replayWideJSON, replay, replayWide, queue10, queue100, queueLatency}},
-		{name: runnelOnce, system: three, variant: variant{produces: true}, more: []load{batchJSON, batch, fanOut}},
+		{name: runnelOnce, system: three, variant: variant{produces: true}, loads: []load{batchJSON, fanOut}, more: []load{batch}},
+		{name: runnelSmall, system: three, variant: variant{produces: true, compresses: true}, loads: []load{batchJSON}},
 		{name: runnelStrict, system: strict, loads: []load{putRecordsJSON, putRecords}},
 		{name: kafkaDefault, system: brokers, loads: liveAndReplay, more: []load{large, replayWideJSON, replay, replayWide}},
 		{name: jetDefault, system: jet, loads: live, more: []load{large, replayJSON, replay}},

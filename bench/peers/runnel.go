@@ -40,6 +40,9 @@ func (r *runnel) setup(v variant) string {
 	if v.produces {
 		setup += "; client/producer with default settings"
 	}
+	if v.compresses {
+		setup += "; WithCompressedPuts"
+	}
 	return setup
 }
 
@@ -95,7 +98,11 @@ func (r *runnel) open(ctx context.Context, name string, l load) (topic, error) {
 	if l.aws {
 		return openKinesis(ctx, r.endpoints(), name)
 	}
-	c, err := r.running.Connect(runnelConnections)
+	options := []client.Option{client.WithConnections(runnelConnections)}
+	if l.compresses {
+		options = append(options, client.WithCompressedPuts())
+	}
+	c, err := harness.Connect(r.running.GRPC[0], options...)
 	if err != nil {
 		return nil, err
 	}

@@ -20,10 +20,11 @@ type system interface {
 
 // variant holds the settings of a topic or a client, which need no servers of their own.
 type variant struct {
-	flushes  bool // Kafka syncs every write to the topic
-	produces bool // Runnel is written through client/producer, which stores each record once
-	polls    bool // Runnel is read by polling instead of subscribing
-	keeps    bool // a JetStream queue keeps acknowledged messages, as Runnel does, and saves the cost of deleting them
+	flushes    bool // Kafka syncs every write to the topic
+	produces   bool // Runnel is written through client/producer, which stores each record once
+	compresses bool // Runnel's client compresses its puts, as Kafka's does
+	polls      bool // Runnel is read by polling instead of subscribing
+	keeps      bool // a JetStream queue keeps acknowledged messages, as Runnel does, and saves the cost of deleting them
 }
 
 // compiler is a system that compiles its code while it runs.

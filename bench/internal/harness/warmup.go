@@ -16,7 +16,7 @@ type WarmUp struct {
 // Warmed is the result of a warm-up.
 type Warmed struct {
 	Took   time.Duration
-	Rate   float64 // the mean of the last steps
+	Rate   float64 // the highest mean of a window of steps
 	Capped bool    // Max ended the warm-up, so the rate may still have been rising
 }
 
@@ -33,6 +33,7 @@ func (w WarmUp) Run(step func() (float64, error)) (Warmed, error) {
 		w.CompilerCPU = func() time.Duration { return 0 }
 	}
 	var rates, compilerCores []float64
+	best := 0.0
 	for begun := time.Now(); ; {
 		stepBegun, compiled := time.Now(), w.CompilerCPU()
 		rate, err := step()
@@ -42,8 +43,9 @@ func (w WarmUp) Run(step func() (float64, error)) (Warmed, error) {
 		rates = append(rates, rate)
 		compilerCores = append(compilerCores, (w.CompilerCPU()-compiled).Seconds()/time.Since(stepBegun).Seconds())
 		split := max(0, len(rates)-w.Window)
-		result := Warmed{Took: time.Since(begun), Rate: mean(rates[split:])}
-		flat := split >= w.Window && result.Rate <= steadyWithin*mean(rates[split-w.Window:split])
+		best = max(best, mean(rates[split:]))
+		result := Warmed{Took: time.Since(begun), Rate: best}
+		flat := split >= w.Window && mean(rates[split:]) <= steadyWithin*mean(rates[split-w.Window:split])
 		regained := w.Known > 0 && rate*steadyWithin >= w.Known
 		if (flat || regained) && mean(compilerCores[split:]) < quietCompilers && result.Took >= w.Min {
 			return result, nil
