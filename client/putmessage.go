@@ -59,7 +59,7 @@ func (l *lane) compressingSession() *session {
 func (o *outgoing) compress(codecs *putcodec.Codecs, which []int) *[]byte {
 	size := 0
 	for _, i := range which {
-		if o.records[i].ExplicitHashKey != nil {
+		if o.records[i].ExplicitHashKey != nil || o.records[i].PartitionKey == "" { // compressed records are routed by their keys
 			return nil
 		}
 		size += o.records[i].Size()

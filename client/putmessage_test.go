@@ -44,7 +44,8 @@ func TestPutsAreCompressedOnlyForAServerThatHasNamedACodec(t *testing.T) {
 	expect("an older server", text, false, false)
 	codec.Store(uint32(frames.Fast))
 	expect("a named codec", text, false, true)
-	expect("an explicit hash key", Record{Data: text.Data, ExplicitHashKey: &stream.MaxHashKey}, false)
+	expect("an explicit hash key", Record{PartitionKey: "k", Data: text.Data, ExplicitHashKey: &stream.MaxHashKey}, false)
+	expect("no key", Record{Data: text.Data}, false)
 	expect("random data", Record{PartitionKey: "k", Data: testenv.Noise("put", 5000)}, false)
 	expect("after random data", text, append(slices.Repeat([]bool{false}, 31), true)...)
 

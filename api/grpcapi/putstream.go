@@ -214,8 +214,8 @@ func (b *putBatch) release() {
 func (b *putBatch) put(ctx context.Context, to Putter) *wire.PutAnswer {
 	b.answer = wire.PutAnswer{ID: b.wire.ID, Results: b.answer.Results[:0]}
 	b.unsure = false
-	ctx, err := b.compressed.Expand(ctx, &b.wire)
-	if err := cmp.Or(err, b.check(), allow(ctx, broker.Resource{Stream: b.wire.Stream})); err != nil {
+	ctx, err := b.admit(ctx)
+	if err != nil {
 		b.answer.Err = asError(err)
 		return &b.answer
 	}
@@ -241,6 +241,16 @@ func (b *putBatch) put(ctx context.Context, to Putter) *wire.PutAnswer {
 		b.fail(err)
 	}
 	return &b.answer
+}
+
+// admit authorizes, expands and validates the batch. It expands nothing for a caller without access.
+func (b *putBatch) admit(ctx context.Context) (context.Context, error) {
+	denied := allow(ctx, broker.Resource{Stream: b.wire.Stream})
+	if denied != nil && len(b.wire.Compressed) > 0 {
+		return ctx, denied
+	}
+	ctx, err := b.compressed.Expand(ctx, &b.wire)
+	return ctx, cmp.Or(err, b.check(), denied)
 }
 
 // fail refuses the batch as a whole.

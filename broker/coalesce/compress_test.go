@@ -179,3 +179,15 @@ func TestIncompressibleStreamIsTriedRarely(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyAFullEntryOverlapsACompressedOne(t *testing.T) {
+	bubble(t, Config{}, func(r *rig) {
+		r.holding(true)
+		for i, want := range []int{1, 0, 1} {
+			r.start(r.Context(), compressed(batch(0, "text", 300, 1000), frames.Fast))
+			if got := len(r.log()); got != want {
+				r.Fatalf("put %d of 300 KB caused %d entries, want %d", i+1, got, want)
+			}
+		}
+	})
+}
