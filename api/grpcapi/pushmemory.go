@@ -54,23 +54,22 @@ func (m *pushMemory) count(n int) {
 
 // share is how much a subscription should send at once, so that there is room for
 // two messages of each: one on its way and one behind it.
-func (m *pushMemory) share() int {
+func (m *pushMemory) share() int { return m.shareUpTo(pushBytes) }
+
+func (m *pushMemory) shareUpTo(limit int) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return min(max(int(m.free.Capacity())/(2*max(m.subs, 1)), leastPush), pushBytes)
+	return min(max(int(m.free.Capacity())/(2*max(m.subs, 1)), leastPush), limit)
 }
 
-// replayShare is share for a subscription that is far behind. Among many, it waits for a turn in which it
-// may read more. Such messages take at most half of the memory, because their subscribers may stall.
-func (m *pushMemory) replayShare(ctx context.Context) (bytes int, end func(), err error) {
-	if bytes = m.share(); bytes >= flow.TurnBytes {
-		return bytes, func() {}, nil
+// oldestAge returns how long the oldest message has been on its way.
+func (m *pushMemory) oldestAge() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if oldest := m.loans.Front(); oldest != nil {
+		return time.Since(oldest.Value.(*loan).since)
 	}
-	end, err = m.turns.Take(ctx)
-	if m.free.Used() < m.free.Capacity()/2 {
-		bytes = flow.TurnBytes
-	}
-	return bytes, end, err
+	return 0
 }
 
 // loan is memory of one message.

@@ -229,11 +229,18 @@ var ended = func() context.Context {
 	return ctx
 }()
 
+// replays reports whether the subscriber may queue behind other replays. One that follows current writes
+// must not, because it would fall further behind.
+func (p *pusher[S]) replays() bool {
+	sub, ok := any(p.sub).(interface{ FollowsWrites() bool })
+	return ok && p.behind > replaysFrom && !sub.FollowsWrites()
+}
+
 // read takes what is there already. It borrows the memory first.
 func (p *pusher[S]) read(ctx context.Context, have uint64) (pushed, error) {
 	share := p.service.pushes.share()
-	if p.behind > replaysFrom {
-		bytes, end, err := p.service.pushes.replayShare(ctx)
+	if m := p.service.pushes; p.replays() {
+		bytes, end, err := m.turns.Enlarge(ctx, m.shareUpTo(2*pushBytes), m.free, m.oldestAge)
 		if err != nil {
 			return pushed{}, err
 		}
@@ -254,7 +261,7 @@ func (p *pusher[S]) read(ctx context.Context, have uint64) (pushed, error) {
 	if err != nil {
 		return pushed{}, err
 	}
-	bytes, largest := sizes(event.Blocks)
+	bytes, largest := flow.Sizes(event.Blocks)
 	p.block = largest
 	if len(event.Blocks) == 1 && bytes > 2*want {
 		p.giveBack(l)
@@ -285,7 +292,7 @@ func (p *pusher[S]) wait(ctx context.Context, have uint64) (pushed, error) {
 	if err != nil {
 		return pushed{}, err
 	}
-	bytes, largest := sizes(event.Blocks)
+	bytes, largest := flow.Sizes(event.Blocks)
 	p.block = largest
 	m := pushed{SubscriptionEvent: event, loan: p.service.pushes.ask(bytes, p.end)}
 	switch {
@@ -296,16 +303,6 @@ func (p *pusher[S]) wait(ctx context.Context, have uint64) (pushed, error) {
 		return pushed{again: true, lags: true}, nil
 	}
 	return m, nil
-}
-
-// sizes returns the memory that blocks hold. Credit and pacing count their expanded size instead.
-func sizes(blocks []broker.ReadBlock) (all, largest int) {
-	for i := range blocks {
-		n := len(blocks[i].Block.Encoded())
-		all += n
-		largest = max(largest, n)
-	}
-	return all, largest
 }
 
 // settle gives back what is still on its way: the stream has ended.
@@ -335,7 +332,7 @@ func (p *pusher[S]) sendAll(ctx context.Context, m *pushed) (lags bool, err erro
 		return false, err
 	}
 	for len(blocks) > 0 {
-		n, bytes := fitting(blocks, p.credit.Left())
+		n, bytes := flow.Fitting(blocks, p.credit.Left(), 2*pushBytes)
 		if n == 0 {
 			m.Ended = false
 			m.loan.back()
@@ -378,19 +375,6 @@ func (p *pusher[S]) sendExpired(m *pushed) error {
 		return err
 	}
 	return p.send(nil, m.MillisBehind, m.SubscriptionEvent, m.loan) // the subscriber may have caught up
-}
-
-// fitting is how many of the blocks go into one message and the credit.
-func fitting(blocks []broker.ReadBlock, credit uint64) (n int, bytes uint64) {
-	for n < len(blocks) {
-		more := uint64(blocks[n].Block.ExpandedSize())
-		if bytes+more > credit || n > 0 && bytes+more > 2*pushBytes {
-			break
-		}
-		bytes += more
-		n++
-	}
-	return n, bytes
 }
 
 // starve tells the client what the next block takes and waits for it, holding

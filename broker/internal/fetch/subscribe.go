@@ -348,6 +348,18 @@ func (s *Subscription) continuation() stream.Sequence {
 // Idle returns an event without records, to keep an idle subscriber informed.
 func (s *Subscription) Idle() stream.SubscriptionEvent { return s.event(Part{}) }
 
+// FollowsWrites reports whether the subscription is near the end of a shard that has had a write within
+// the last two seconds. It is false if this node has no replica of the shard.
+func (s *Subscription) FollowsWrites() bool {
+	const recentMs = 2000
+	g := s.svc.groups.Get(s.r.Shard.Group)
+	if g == nil {
+		return false
+	}
+	st, ok := g.Machine.Shard(s.r.Shard.ID)
+	return ok && g.Coalescer.NowMs()-st.LastArrivalMs < recentMs && g.Machine.NearTail(s.r.Shard.ID, s.next)
+}
+
 // Close ends the subscription.
 func (s *Subscription) Close() {
 	if s.claim != nil && !s.closed {
