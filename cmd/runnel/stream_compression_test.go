@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -31,4 +33,30 @@ func TestStreamCompression(t *testing.T) {
 	shows("stream update logs --compression default", `compression fast \(default\)`)
 	wantFailure(t, run("stream update logs --compression gzip"), cli.ExitUsage, "gzip", "small")
 	wantFailure(t, run("stream update missing --compression none"), cli.ExitNotFound, "not found")
+}
+
+// The variable and the configuration key belong to "delivery create" and "delivery update".
+func TestStreamCompressionIsSetOnlyByItsFlag(t *testing.T) {
+	t.Parallel()
+	startDev(t, t.TempDir())
+	check := func(name string) {
+		t.Helper()
+		for _, command := range []string{"stream create ", "stream update --retention 48h "} {
+			o := call(t, "", strings.Fields(command+name+" --output json")...)
+			if o.code != cli.ExitOK || !strings.Contains(o.out, `"setting": "default"`) {
+				t.Errorf("%s%s: %+v, want the default compression", command, name, o)
+			}
+		}
+	}
+	for _, value := range []string{"GZIP", "none"} {
+		setenv(t, "RUNNEL_COMPRESSION", value)
+		check("variable-" + value)
+	}
+	file := filepath.Join(t.TempDir(), "runnel.conf")
+	if err := os.WriteFile(file, []byte("compression = none\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	setenv(t, "RUNNEL_COMPRESSION", "")
+	setenv(t, "RUNNEL_CONFIG", file)
+	check("file")
 }

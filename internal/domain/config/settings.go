@@ -30,6 +30,8 @@ type Setting struct {
 	Default string
 	Bool    bool // on when the flag is given without a value
 	Parse   func(text string) error
+	// FlagOnly ignores the variable and the file, where Name means another command's setting.
+	FlagOnly bool
 
 	// Text is the value in force, after Load.
 	Text string
@@ -92,7 +94,10 @@ func (s *Settings) Bind(cmd *cobra.Command) {
 		}
 		cmd.Annotations[namesAnnotation] += " " + set.Name
 		set.flag = &flagText{text: set.Default, bool: set.Bool}
-		f := cmd.Flags().VarPF(set.flag, set.Name, "", set.Usage+" [$"+set.Env()+"]")
+		f := cmd.Flags().VarPF(set.flag, set.Name, "", set.Usage)
+		if !set.FlagOnly {
+			f.Usage += " [$" + set.Env() + "]"
+		}
 		if set.Bool {
 			f.NoOptDefVal = "on"
 		}
@@ -230,6 +235,9 @@ func (s *Setting) pick(src Sources, file map[string]line) (text, literal string,
 	s.source = "--" + s.Name
 	if s.flag != nil && s.flag.set {
 		return s.flag.text, s.flag.text, true
+	}
+	if s.FlagOnly {
+		return s.Default, s.Default, false
 	}
 	if src.Lookup != nil {
 		if text, ok := src.Lookup(s.Env()); ok && text != "" {

@@ -32,6 +32,8 @@ func (s *streamSettings) add(to *config.Settings) {
 	to.Add(config.Setting{
 		Name: "compression", Usage: "`default|none|fast|small`: how new records are compressed; default means fast, or none for an encrypted stream", Default: "",
 		Parse: cli.OptionalValue(config.OneOf(&s.compression, "default", "none", "fast", "small")),
+		// The variable and the configuration key set the object format of delivery streams.
+		FlagOnly: true,
 	})
 }
 
