@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/meter"
@@ -29,6 +30,7 @@ type replica struct {
 	*shardgroup.Group
 	meter     *meter.Meter
 	followers followers // used only by the goroutine that reclaims
+	lastSizes atomic.Pointer[groupSizes]
 }
 
 // replica returns nil if this node has no replica of the group.
@@ -143,34 +145,4 @@ func (svc *Service) Sizes(ctx context.Context, streams []*metadata.Stream) map[s
 			return s.sizes()
 		}
 	}
-}
-
-// LedSize is the part of a stream that is in the groups which this node leads.
-type LedSize struct {
-	Stream string
-	meter.Size
-}
-
-// LedSizes measures the groups that this node leads, so the results of all nodes add up to Sizes. It
-// calls no other node, and omits a group that cannot be read.
-func (svc *Service) LedSizes(ctx context.Context) []LedSize {
-	names := map[stream.StreamID]string{}
-	for s := range svc.meta.All {
-		names[s.ID] = s.Name
-	}
-	req, sizes := meter.Request{Streams: slices.Sorted(maps.Keys(names))}, map[string]meter.Size{}
-	for _, g := range svc.groups.All() {
-		if !g.Coalescer.Serving() || ctx.Err() != nil {
-			continue
-		}
-		readings, _ := svc.handleMeasure(ctx, measureCall{g.Machine.Group(), req})
-		for _, r := range readings {
-			sizes[names[r.Stream]] = sizes[names[r.Stream]].Plus(r.Size)
-		}
-	}
-	all := make([]LedSize, 0, len(sizes))
-	for name, size := range sizes {
-		all = append(all, LedSize{name, size})
-	}
-	return all
 }

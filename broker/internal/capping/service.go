@@ -38,6 +38,7 @@ type Service struct {
 	tallies   map[subject]*tally
 	horizons  map[stream.StreamID]int64 // of capped streams, at the last measurement
 	measured  chan struct{}             // closed and replaced after each measurement
+	refreshed chan struct{}             // not nil while LedSizes is being refreshed
 	readers   []func(context.Context) ([]caps.Reader, error)
 	overtaken map[readerOf]overtaking
 }

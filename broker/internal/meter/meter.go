@@ -49,6 +49,8 @@ type Request struct {
 	// bytes, beginning with steps of StepBytes.
 	ExcessBytes int64 `json:"ExcessBytes"`
 	StepBytes   int64 `json:"StepBytes"`
+	// Yield omits the remaining streams once scanTime has passed, instead of counting a segment of each.
+	Yield bool `json:"-"`
 }
 
 // Reading is the measurement of one stream in one group.
@@ -120,6 +122,9 @@ func (m *Meter) Measure(req Request, nowMs int64) ([]Reading, error) {
 			}
 		}
 		readings = append(readings, r)
+		if req.Yield && time.Now().After(deadline) {
+			break
+		}
 	}
 	return readings, nil
 }
