@@ -1,6 +1,7 @@
 package load
 
 import (
+	"crypto/subtle"
 	"encoding/binary"
 	"math/rand/v2"
 	"time"
@@ -8,15 +9,18 @@ import (
 	"github.com/runnel-io/runnel/client"
 )
 
-// Prepared is a source of batches that are made before the load begins, with random data, and put
-// again and again: to make them costs nothing while it is measured.
+// Prepared is a source of batches of random data that are allocated before the load begins. Their keys
+// and sizes repeat. Their data changes before each reuse, so that a server cannot compress it.
 type Prepared struct {
 	callers [][]*Batch // each has his own
 	next    []int
 	stamped bool
+	pad     []byte     // random; see scramble
+	offsets []rand.PCG // into pad, for each caller
 }
 
 const (
+	scrambleBytes   = 16 << 10 // half of the pad, which should stay in the CPU cache
 	preparedBytes   = 32 << 20 // of all batches, unless each caller then has less than one
 	preparedBatches = 1 << 12
 	recordOverhead  = 128 // what a record without data takes
@@ -34,7 +38,9 @@ func Prepare(callers, batch int, keys Keys, sizes Sizes, stamped bool, seed uint
 	random := rand.New(rand.NewPCG(seed, 0))
 	each := int(preparedBytes / (float64(batch) * (sizes.Mean() + recordOverhead)))
 	each = max(1, min(each, preparedBatches)/callers)
+	p.pad, p.offsets = noise(random, 2*scrambleBytes), make([]rand.PCG, callers)
 	for i := range p.callers {
+		p.offsets[i].Seed(random.Uint64(), random.Uint64())
 		for range each {
 			p.callers[i] = append(p.callers[i], p.make(random, batch, keys, sizes))
 		}
@@ -76,6 +82,12 @@ func (p *Prepared) Each(do func(*Batch)) {
 func (p *Prepared) Next(caller int, due time.Time) *Batch {
 	mine := p.callers[caller]
 	b := mine[p.next[caller]%len(mine)]
+	if p.next[caller] >= len(mine) {
+		b.Encoded, b.Stamped = nil, true
+		for i := range b.Records {
+			p.scramble(b.Records[i].Data, &p.offsets[caller])
+		}
+	}
 	p.next[caller]++
 	if p.stamped {
 		b.Encoded, b.Stamped = nil, true
@@ -84,6 +96,14 @@ func (p *Prepared) Next(caller int, due time.Time) *Batch {
 		}
 	}
 	return b
+}
+
+// scramble XORs data with random parts of the pad, which costs about as much as a copy.
+func (p *Prepared) scramble(data []byte, offsets *rand.PCG) {
+	for len(data) > 0 {
+		pad := p.pad[offsets.Uint64()%scrambleBytes:]
+		data = data[subtle.XORBytes(data, data, pad):]
+	}
 }
 
 // StampBytes is how long a stamp is.

@@ -17,10 +17,11 @@ func (r *Run) produce(ctx context.Context) error {
 		if r.cfg.Producer != nil {
 			return r.throughProducer(ctx, source)
 		}
-		if p, ok := r.cfg.Service.Putter(r.stream).(load.Preparer); ok {
-			source.Each(p.Prepare)
+		puts := r.loadOf(source, putting{r.put})
+		if r.cfg.Source == nil {
+			puts.Preparer, _ = puts.Putter.(load.Preparer) // keeps encoding out of the latency of paced puts
 		}
-		return r.measure(func() error { return r.puts(ctx, source, putting{r.put}) })
+		return r.measure(func() error { return load.Run(ctx, puts) })
 	})
 }
 
