@@ -6,7 +6,9 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"github.com/klauspost/compress/flate"
 
@@ -19,6 +21,12 @@ const gzipChunkBytes = 8 * 65535
 
 // gzipHeader says: deflate, no name, no time, fastest level, unknown operating system.
 const gzipHeader = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x04\xff"
+
+// maxParallelGzips limits the writers of a process that hold several chunks. A node can have hundreds of
+// open objects, and then has no spare cores for them anyway.
+const maxParallelGzips = 8
+
+var parallelGzips atomic.Int32
 
 var errClosed = errors.New("the gzip writer is closed")
 
@@ -34,6 +42,8 @@ type gzipWriter struct {
 	crc   uint32
 	size  uint32 // of the content, modulo 2^32
 	err   error
+
+	endParallel func() // set if the writer counts in parallelGzips
 }
 
 type gzipChunk struct {
@@ -58,6 +68,7 @@ func newGzip(w io.Writer) *gzipWriter {
 func (z *gzipWriter) Write(p []byte) (written int, err error) {
 	for written < len(p) && z.err == nil {
 		if z.open.plain.Len() == gzipChunkBytes {
+			z.tryParallel()
 			z.submit((*flate.Writer).Flush) // ends at a byte boundary, where the next chunk can begin
 			z.open = gzipChunks.Get().(*gzipChunk)
 		}
@@ -83,9 +94,19 @@ func (z *gzipWriter) submit(end func(*flate.Writer) error) {
 		deflaters.Put(d)
 		return c
 	})
-	if z.queue.Full() {
+	if z.queue.Full() || z.endParallel == nil {
 		z.writeOldest()
 	}
+}
+
+// tryParallel lets the writer queue chunks, unless too many others do.
+func (z *gzipWriter) tryParallel() {
+	n := parallelGzips.Load()
+	if z.endParallel != nil || n >= maxParallelGzips || !parallelGzips.CompareAndSwap(n, n+1) {
+		return
+	}
+	z.endParallel = sync.OnceFunc(func() { parallelGzips.Add(-1) })
+	runtime.AddCleanup(z, func(end func()) { end() }, z.endParallel) // an abandoned writer counts until it is collected
 }
 
 func (z *gzipWriter) writeOldest() {
@@ -99,6 +120,9 @@ func (z *gzipWriter) writeOldest() {
 }
 
 func (z *gzipWriter) Close() error {
+	if z.endParallel != nil {
+		defer z.endParallel()
+	}
 	if errors.Is(z.err, errClosed) {
 		return nil
 	}

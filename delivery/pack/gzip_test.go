@@ -107,3 +107,30 @@ func BenchmarkGzip(b *testing.B) {
 	}
 	b.ReportMetric(float64(out.Len())/float64(len(content)), "out/in")
 }
+
+func TestManyGzipWritersHoldOneChunkEach(t *testing.T) {
+	content := make([]byte, ordered.Window*gzipChunkBytes)
+	var writers []*gzipWriter
+	queued := 0
+	for range 3 * maxParallelGzips {
+		z := newGzip(io.Discard)
+		if _, err := z.Write(content); err != nil {
+			t.Fatal(err)
+		}
+		writers, queued = append(writers, z), queued+z.queue.Len()
+	}
+	if limit := maxParallelGzips * (ordered.Window - 1); queued > limit {
+		t.Errorf("%d chunks are queued; the limit is %d", queued, limit)
+	}
+	for _, z := range writers[1:] { // the first is abandoned, as after a failed upload
+		if err := z.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i := 0; parallelGzips.Load() != 0; i++ {
+		if i == 1000 {
+			t.Fatalf("%d writers still count as parallel", parallelGzips.Load())
+		}
+		runtime.GC()
+	}
+}
