@@ -25,6 +25,6 @@
 // A delivery stream that gets nothing has no goroutine and no reader. Its workers rest until a
 // Watcher says that their shards are worth reading, and its heartbeats are a timer.
 //
-// The engine reads through the client, as any user does, and opens destinations through a
+// The engine reads through a Source, which on a node calls the broker, and opens destinations through a
 // function that it is given. What delivery streams there are is said by whoever keeps them.
 package delivery

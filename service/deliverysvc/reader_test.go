@@ -8,7 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -18,9 +21,13 @@ type scriptedSubscription struct {
 	errs    []error
 	event   stream.SubscriptionEvent
 	rewinds []stream.Position
+	reads   int
+	delay   time.Duration // of each read
 }
 
 func (s *scriptedSubscription) Next(ctx context.Context, _ int) (none stream.SubscriptionEvent, err error) {
+	s.reads++
+	time.Sleep(s.delay)
 	if len(s.errs) == 0 {
 		return s.event, nil
 	}
@@ -35,11 +42,15 @@ func (s *scriptedSubscription) Rewind(to stream.Position) { s.rewinds = append(s
 
 func (s *scriptedSubscription) Close() {}
 
+func (s *scriptedSubscription) Idle() stream.SubscriptionEvent {
+	return stream.SubscriptionEvent{Next: 7}
+}
+
 func TestDirectReaderOutlastsAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		down, gone := stream.Errorf(stream.CodeUnavailable, "no leader"), stream.Errorf(stream.CodeNotFound, "deleted")
 		s := &scriptedSubscription{errs: []error{down, nil, down}, event: stream.SubscriptionEvent{Next: 9, MillisBehind: 3, Ended: true}}
-		r := &directReader{subscription: s, next: 7}
+		r := openReader(t, newReadMemory(memory.NewShare(1<<20)), "s", s).(*directReader)
 		_, ended, err := r.Next(t.Context())
 		if err != nil || !ended || r.Position() != 9 || r.MillisBehind() != 3 || !reflect.DeepEqual(s.rewinds, []stream.Position{7, 7, 7}) {
 			t.Errorf("ended %t at %d after rewinds to %v: %v", ended, r.Position(), s.rewinds, err)
@@ -79,5 +90,38 @@ func TestRecordsAreVerifiedAndShareNoMemoryWithTheLog(t *testing.T) {
 		if _, err := recordsOf(&event); stream.CodeOf(err) != stream.CodeCorrupt {
 			t.Errorf("a corrupted block gives %v", err)
 		}
+	}
+}
+
+func TestStartAtATimeReadsDirectly(t *testing.T) {
+	var got broker.From
+	d := directReads{subscribe: func(_ context.Context, _, _ string, from broker.From, _ broker.Terms) (subscription, error) {
+		got = from
+		return &scriptedSubscription{}, nil
+	}}
+	_, err := d.Subscribe(t.Context(), "s", "shard", client.AtTime(time.UnixMilli(5001)))
+	if err != nil || got.Kind != broker.AtTimestamp || got.TimestampMs != 5001 {
+		t.Errorf("subscribed from %+v: %v", got, err)
+	}
+}
+
+func TestBrokerRereadsABlockThatCannotBeExpanded(t *testing.T) {
+	reported := stream.Errorf(stream.CodeCorrupt, "reported by the broker")
+	d := directReads{memory: newReadMemory(memory.NewShare(1 << 20))}
+	d.subscribe = func(_ context.Context, _, _ string, from broker.From, terms broker.Terms) (subscription, error) {
+		if terms.AcceptCompressed {
+			return &scriptedSubscription{event: compressedEvent(t, 1000, true)}, nil
+		}
+		if from.Kind != broker.AtPosition || from.Position != 7 {
+			t.Errorf("read again from %+v", from)
+		}
+		return &scriptedSubscription{errs: []error{reported}}, nil
+	}
+	r, err := d.Subscribe(t.Context(), "s", "shard", client.Horizon())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := r.Next(t.Context()); err == nil || err.Error() != reported.Error() || r.Position() != 7 {
+		t.Errorf("at %d: %v", r.Position(), err)
 	}
 }

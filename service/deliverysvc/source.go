@@ -8,12 +8,17 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // source returns the Source that the delivery engine reads streams through.
 func (s *Service) source(c *client.Client) delivery.Source {
-	source := directHeartbeats{directReads{delivery.FromClient(c, s.broker), s.broker}, s.broker}
+	subscribe := func(ctx context.Context, name, shard string, from broker.From, terms broker.Terms) (subscription, error) {
+		return s.broker.SubscribeOn(ctx, name, shard, from, terms)
+	}
+	reads := directReads{delivery.FromClient(c, s.broker), subscribe, newReadMemory(s.env.Memory.Share(memory.ServiceReads))}
+	source := directHeartbeats{reads, s.broker}
 	if !s.env.Strict {
 		return source
 	}

@@ -1,0 +1,74 @@
+package deliverysvc
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/domain/supervise"
+)
+
+const (
+	// readsPerStream limits the reservations that one source stream holds or waits for, so that its
+	// backlog neither fills the share nor makes other streams queue behind all of its shards.
+	readsPerStream = 16
+	// stalledAfter is when a read loses its reservation. It is then waiting for a leader or an object store.
+	stalledAfter = time.Second
+)
+
+// readMemory divides the share service_reads among source streams. It is safe for concurrent use.
+type readMemory struct {
+	share *memory.Share
+
+	mu      sync.Mutex
+	streams map[string]*streamReads
+}
+
+type streamReads struct {
+	slots *semaphore.Weighted
+	users int
+}
+
+func newReadMemory(share *memory.Share) *readMemory {
+	return &readMemory{share: share, streams: map[string]*streamReads{}}
+}
+
+// reserve waits for the memory of one read. The caller must hold none, and must call release.
+// Until it calls keep, the reservation expires after stalledAfter; keep reports whether it came in time.
+func (m *readMemory) reserve(ctx context.Context, name string, bytes int64) (keep func() bool, release func(), err error) {
+	slots := m.addUsers(name, 1)
+	if err = slots.Acquire(ctx, 1); err == nil {
+		if err = m.share.Acquire(ctx, bytes); err != nil {
+			slots.Release(1)
+		}
+	}
+	if err != nil {
+		m.addUsers(name, -1)
+		return nil, nil, err
+	}
+	free := sync.OnceFunc(func() {
+		m.share.Release(bytes)
+		slots.Release(1)
+		m.addUsers(name, -1)
+	})
+	expiry := time.AfterFunc(stalledAfter, supervise.Func(ctx, free))
+	return expiry.Stop, func() { expiry.Stop(); free() }, nil
+}
+
+// addUsers returns a stream's slots, which exist for as long as they have users.
+func (m *readMemory) addUsers(name string, n int) *semaphore.Weighted {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.streams[name]
+	if s == nil {
+		s = &streamReads{slots: semaphore.NewWeighted(readsPerStream)}
+		m.streams[name] = s
+	}
+	if s.users += n; s.users == 0 {
+		delete(m.streams, name)
+	}
+	return s.slots
+}
