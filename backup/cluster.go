@@ -70,7 +70,7 @@ func (c Cluster) Release(ctx context.Context, t Token, p Pin) error {
 }
 
 func (c Cluster) objects(ctx context.Context, t Token, p Pin) (all []Object, err error) {
-	req := &runnelv1.ReadRowsRequest{Group: p.message(t), ListObjects: true}
+	req := &runnelv1.ReadRowsRequest{Group: p.message(t), ListObjects: true, AcceptCompressedObjects: true}
 	for {
 		resp, err := c.Calls.ReadRows(ctx, req)
 		if err != nil {
@@ -87,6 +87,8 @@ func (c Cluster) objects(ctx context.Context, t Token, p Pin) (all []Object, err
 }
 
 func (c Cluster) objectPage(ctx context.Context, t Token, p Pin, o Object, offset int64) ([]byte, error) {
-	resp, err := c.Calls.ReadRows(ctx, &runnelv1.ReadRowsRequest{Group: p.message(t), Object: []byte(o.key), ObjectOffset: offset})
+	resp, err := c.Calls.ReadRows(ctx, &runnelv1.ReadRowsRequest{
+		Group: p.message(t), Object: []byte(o.key), ObjectOffset: offset, AcceptCompressedObjects: true,
+	})
 	return resp.GetRows(), err
 }

@@ -19,11 +19,31 @@ type Object struct {
 	// Pieces have one row each, with an empty key and the next PieceBytes of the object.
 	Pieces []Piece `json:"pieces"`
 
-	key string // identifies the object to the source
+	key      string    // identifies the object to the source
+	enclosed *tier.Ref // set by As if the copy is an envelope
 }
 
 func (o Object) ref() tier.Ref {
 	return tier.Ref{Name: o.Name, Bytes: o.Bytes, IndexBytes: o.IndexBytes, Sum: o.Sum}
+}
+
+// As reports whether o is a copy of the object that ref describes, under any name. A backup by an older
+// client holds the object in an envelope, which the result's Verify and Reader remove.
+func (o Object) As(ref tier.Ref) (Object, bool) {
+	ref.Name, o.enclosed = o.Name, nil
+	if o.ref() == ref {
+		return o, true
+	}
+	o.enclosed = &ref
+	return o, o.ref() == ref.Envelope()
+}
+
+// original describes the object without any envelope.
+func (o Object) original() tier.Ref {
+	if o.enclosed != nil {
+		return *o.enclosed
+	}
+	return o.ref()
 }
 
 // objectSource is the part of Cluster that reads tiered storage.
@@ -41,7 +61,11 @@ func (t *taking) listObjects(ctx context.Context, p Pin) ([]Object, error) {
 		return nil, errors.New("to read tiered storage, the source must be or embed a backup.Cluster")
 	}
 	all, err := source.objects(ctx, t.token, p)
-	for _, o := range all {
+	for i := range all {
+		o := &all[i]
+		if e := o.ref().Envelope(); t.copied[o.ref()] == nil && t.copied[e] != nil {
+			o.Bytes, o.IndexBytes, o.Sum = e.Bytes, e.IndexBytes, e.Sum // reuse an older client's copy
+		}
 		t.done.Total += o.Bytes
 	}
 	return all, err
@@ -91,7 +115,7 @@ func (t *taking) objectPart(ctx context.Context, p Pin, o Object, offset int64) 
 // Verify checks the object's own checksums in its copy, and returns its number of records.
 func (o Object) Verify(ctx context.Context, from Place) (records uint64, err error) {
 	c := &objectCopy{Object: o, from: from}
-	err = tier.Scan(ctx, c, o.ref(), func(_ stream.ShardID, b stream.Block, _ uint64) error {
+	err = tier.Scan(ctx, c, o.original(), func(_ stream.ShardID, b stream.Block, _ uint64) error {
 		records += uint64(b.Header().Count)
 		return nil
 	})
@@ -103,7 +127,7 @@ func (o Object) Verify(ctx context.Context, from Place) (records uint64, err err
 
 // Reader returns the object's bytes. It verifies each piece, and holds one at a time.
 func (o Object) Reader(ctx context.Context, from Place) io.Reader {
-	return &objectReader{ctx: ctx, of: &objectCopy{Object: o, from: from}, end: o.Bytes}
+	return &objectReader{ctx: ctx, of: &objectCopy{Object: o, from: from}, end: o.original().Bytes}
 }
 
 // objectCopy is a tier.Source for one object in a backup.
@@ -117,7 +141,7 @@ type objectCopy struct {
 }
 
 func (c *objectCopy) OpenRange(ctx context.Context, _ string, offset, length int64) (io.ReadCloser, error) {
-	return io.NopCloser(&objectReader{ctx: ctx, of: c, offset: offset, end: min(offset+length, c.Bytes)}), nil
+	return io.NopCloser(&objectReader{ctx: ctx, of: c, offset: offset, end: min(offset+length, c.original().Bytes)}), nil
 }
 
 func (c *objectCopy) load(ctx context.Context, index int64) error {
@@ -144,13 +168,17 @@ func (r *objectReader) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	c := r.of
-	if index := r.offset / PieceBytes; c.err == nil && (c.part == nil || c.index != index) {
+	at, contiguous := r.offset, r.end-r.offset
+	if c.enclosed != nil {
+		at, contiguous = tier.EnvelopeOffset(r.offset)
+	}
+	if index := at / PieceBytes; c.err == nil && (c.part == nil || c.index != index) {
 		c.err = c.load(r.ctx, index)
 	}
 	if c.err != nil {
 		return 0, c.err
 	}
-	n := copy(p[:min(int64(len(p)), r.end-r.offset)], c.part[r.offset%PieceBytes:])
+	n := copy(p[:min(int64(len(p)), r.end-r.offset, contiguous)], c.part[at%PieceBytes:])
 	r.offset += int64(n)
 	return n, nil
 }

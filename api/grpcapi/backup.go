@@ -122,6 +122,7 @@ func (s *backupService) ReadRows(ctx context.Context, req *runnelv1.ReadRowsRequ
 	page, err := s.broker.Rows(ctx, req.GetGroup().GetNode(), broker.RowsCall{
 		PinCall: pin, Of: of, From: req.GetFrom(), After: stream.Position(req.GetAfterPosition()),
 		ListObjects: req.GetListObjects(), Object: req.GetObject(), ObjectOffset: req.GetObjectOffset(),
+		PlainObjects: !req.GetAcceptCompressedObjects(),
 	})
 	if err != nil {
 		return nil, wire.Status(err)

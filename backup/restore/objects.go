@@ -34,11 +34,13 @@ func (b *building) matchObjects(g *dataGroup) error {
 	left := g.listed.Objects
 	if g.kind.Objects != nil {
 		err := g.kind.Objects.List(b.store, g.id, nil, func(_ []byte, ref tier.Ref) error {
-			if len(left) == 0 || left[0].Bytes != ref.Bytes || left[0].IndexBytes != ref.IndexBytes || left[0].Sum != ref.Sum {
-				return fmt.Errorf("manifest %s has no copy for object %s", b.Manifest.ID, ref.Name)
+			if len(left) > 0 {
+				if listed, ok := left[0].As(ref); ok {
+					b.objects, left = append(b.objects, object{listed, ref}), left[1:]
+					return nil
+				}
 			}
-			b.objects, left = append(b.objects, object{left[0], ref}), left[1:]
-			return nil
+			return fmt.Errorf("manifest %s has no copy for object %s", b.Manifest.ID, ref.Name)
 		})
 		if err != nil {
 			return errBadState(err)
@@ -77,7 +79,7 @@ func (b *building) restoreObjects(ctx context.Context, res *Result) error {
 		}
 		res.Records += records
 		res.Objects++
-		b.done += o.ref.Bytes
+		b.done += o.listed.Bytes
 		tell(b.Config, "restoring", b.done, b.total)
 	}
 	return nil

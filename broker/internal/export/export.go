@@ -137,6 +137,8 @@ type RowsCall struct {
 	// Object is the key of such a row, and asks for the object's raw bytes from ObjectOffset.
 	Object       []byte `json:"Object,omitempty"`
 	ObjectOffset int64  `json:"ObjectOffset,omitempty"`
+	// PlainObjects is set if the caller rejects compressed objects. It then gets their envelopes.
+	PlainObjects bool `json:"PlainObjects,omitempty"`
 }
 
 // HeldRows is a page of rows: uvarint length of key and of value, key, value; and so on.
@@ -233,6 +235,7 @@ func (svc *Service) pin(ctx context.Context, c PinCall) (Pinned, error) {
 	svc.pins.taking.Lock()
 	defer svc.pins.taking.Unlock()
 	p.snap = svc.cluster.Store().NewSnapshot()
+	p.mayBeCompressed = svc.meta.Topology().Version >= metadata.VersionRepair
 	pinned.Index, err = raftlog.AppliedIn(p.snap, c.Group)
 	if err == nil {
 		pinned.HasObjects, err = p.hasObjects()

@@ -50,9 +50,20 @@ func (p *pin) hasObjects() (bool, error) {
 	return key != nil, err
 }
 
-func (p *pin) objectRows(from []byte, each func(k, v []byte) error) error {
-	return p.eachObject(from, func(k []byte, ref tier.Ref) error {
-		v, err := json.Marshal(listedObject(ref))
+// needsEnvelopes applies to all of the group's objects, because their rows do not say which are compressed.
+func (p *pin) needsEnvelopes(c RowsCall) bool { return c.PlainObjects && p.mayBeCompressed }
+
+// presented returns an object's Ref as the caller sees it.
+func (p *pin) presented(c RowsCall, ref tier.Ref) tier.Ref {
+	if p.needsEnvelopes(c) {
+		return ref.Envelope()
+	}
+	return ref
+}
+
+func (p *pin) objectRows(c RowsCall, each func(k, v []byte) error) error {
+	return p.eachObject(c.From, func(k []byte, ref tier.Ref) error {
+		v, err := json.Marshal(listedObject(p.presented(c, ref)))
 		if err != nil {
 			return err
 		}
@@ -72,8 +83,14 @@ func (svc *Service) objectPage(ctx context.Context, c RowsCall) (HeldRows, error
 	if err != nil {
 		return HeldRows{}, readError(err)
 	}
-	if !bytes.Equal(key, c.Object) || c.ObjectOffset < 0 || c.ObjectOffset >= ref.Bytes {
+	if !bytes.Equal(key, c.Object) || c.ObjectOffset < 0 || c.ObjectOffset >= p.presented(c, ref).Bytes {
 		return HeldRows{}, stream.Errorf(stream.CodeInvalidArgument, "group %d has no object with key %.64x and offset %d", c.Group, c.Object, c.ObjectOffset)
+	}
+	ctx, cancel := context.WithTimeout(ctx, objectPageTimeout)
+	defer cancel()
+	if p.needsEnvelopes(c) {
+		page, err := tier.ReadEnvelope(ctx, svc.objects, ref, c.ObjectOffset, objectPageBytes)
+		return HeldRows{Rows: page}, err
 	}
 	page, err := svc.download(ctx, ref, c.ObjectOffset)
 	switch {
@@ -87,8 +104,6 @@ func (svc *Service) objectPage(ctx context.Context, c RowsCall) (HeldRows, error
 
 // download returns a short page if the object is truncated.
 func (svc *Service) download(ctx context.Context, ref tier.Ref, offset int64) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, objectPageTimeout)
-	defer cancel()
 	length := min(objectPageBytes, ref.Bytes-offset)
 	body, err := svc.objects.OpenRange(ctx, ref.Name, offset, length)
 	if err != nil {

@@ -24,6 +24,9 @@ type pin struct {
 	kind  *kind.Kind     // nil for the metadata
 	spans []storage.Span // of a data group's rows outside segments
 	snap  *storage.Snapshot
+	// mayBeCompressed is fixed with the snapshot, so that objects are read in the form in which they
+	// were listed, even if the cluster is finalized in between.
+	mayBeCompressed bool
 
 	reading sync.RWMutex // held for reading while rows are read
 	gone    bool         // guarded by reading
@@ -37,7 +40,7 @@ func (p *pin) rows(c RowsCall, each func(k, v []byte) error) error {
 	of, from := kind.SegmentID(c.Of), c.From
 	switch {
 	case c.ListObjects:
-		return p.objectRows(from, each)
+		return p.objectRows(c, each)
 	case p.kind == nil:
 		return metadata.Rows(p.snap, from, redact.Delivery, each)
 	case of.Segment != 0 && p.segmented():

@@ -54,21 +54,27 @@ func Scan(ctx context.Context, store Source, ref Ref, each func(id stream.ShardI
 }
 
 func readIndex(ctx context.Context, store Source, ref Ref) (*index, error) {
+	x, _, err := readEncodedIndex(ctx, store, ref)
+	return x, err
+}
+
+// readEncodedIndex also returns the index as it is stored.
+func readEncodedIndex(ctx context.Context, store Source, ref Ref) (*index, []byte, error) {
 	if store == nil {
-		return nil, errNoStore(ref.Name)
+		return nil, nil, errNoStore(ref.Name)
 	}
 	if err := ref.validate(); err != nil {
-		return nil, corrupt(ref.Name, err)
+		return nil, nil, corrupt(ref.Name, err)
 	}
 	d := download{store: store, name: ref.Name, offset: ref.indexOffset(), end: ref.Bytes}
 	defer d.close()
 	b := make([]byte, ref.IndexBytes)
 	if err := d.read(ctx, b); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	x, err := parseIndex(b, ref)
 	if err != nil {
-		return nil, corrupt(ref.Name, err)
+		return nil, nil, corrupt(ref.Name, err)
 	}
-	return x, nil
+	return x, b, nil
 }

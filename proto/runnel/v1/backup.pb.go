@@ -633,10 +633,13 @@ type ReadRowsRequest struct {
 	ListObjects bool `protobuf:"varint,6,opt,name=list_objects,json=listObjects,proto3" json:"list_objects,omitempty"`
 	// Read the object with this key in that list instead. The response's rows field is then
 	// its raw bytes from object_offset: 4 MiB, or the rest if that is less.
-	Object        []byte `protobuf:"bytes,7,opt,name=object,proto3" json:"object,omitempty"`
-	ObjectOffset  int64  `protobuf:"varint,8,opt,name=object_offset,json=objectOffset,proto3" json:"object_offset,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Object       []byte `protobuf:"bytes,7,opt,name=object,proto3" json:"object,omitempty"`
+	ObjectOffset int64  `protobuf:"varint,8,opt,name=object_offset,json=objectOffset,proto3" json:"object_offset,omitempty"`
+	// True if the client can verify compressed objects. Otherwise, from format version 6, each object is
+	// listed and read in an uncompressed envelope. Use the same value for both calls.
+	AcceptCompressedObjects bool `protobuf:"varint,9,opt,name=accept_compressed_objects,json=acceptCompressedObjects,proto3" json:"accept_compressed_objects,omitempty"`
+	unknownFields           protoimpl.UnknownFields
+	sizeCache               protoimpl.SizeCache
 }
 
 func (x *ReadRowsRequest) Reset() {
@@ -723,6 +726,13 @@ func (x *ReadRowsRequest) GetObjectOffset() int64 {
 		return x.ObjectOffset
 	}
 	return 0
+}
+
+func (x *ReadRowsRequest) GetAcceptCompressedObjects() bool {
+	if x != nil {
+		return x.AcceptCompressedObjects
+	}
+	return false
 }
 
 type ReadRowsResponse struct {
@@ -903,7 +913,7 @@ const file_runnel_v1_backup_proto_rawDesc = "" +
 	"\rafter_segment\x18\x03 \x01(\x04R\fafterSegment\"`\n" +
 	"\x14ListSegmentsResponse\x124\n" +
 	"\bsegments\x18\x01 \x03(\v2\x18.runnel.v1.StoredSegmentR\bsegments\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\x8a\x02\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xc6\x02\n" +
 	"\x0fReadRowsRequest\x12,\n" +
 	"\x05group\x18\x01 \x01(\v2\x16.runnel.v1.PinnedGroupR\x05group\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\rR\x05class\x12\x18\n" +
@@ -912,7 +922,8 @@ const file_runnel_v1_backup_proto_rawDesc = "" +
 	"\x0eafter_position\x18\x05 \x01(\x04R\rafterPosition\x12!\n" +
 	"\flist_objects\x18\x06 \x01(\bR\vlistObjects\x12\x16\n" +
 	"\x06object\x18\a \x01(\fR\x06object\x12#\n" +
-	"\robject_offset\x18\b \x01(\x03R\fobjectOffset\":\n" +
+	"\robject_offset\x18\b \x01(\x03R\fobjectOffset\x12:\n" +
+	"\x19accept_compressed_objects\x18\t \x01(\bR\x17acceptCompressedObjects\":\n" +
 	"\x10ReadRowsResponse\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\fR\x04rows\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\fR\x04next\"C\n" +

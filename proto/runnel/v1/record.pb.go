@@ -624,7 +624,7 @@ func (x *PutStreamRequest) GetReportCodec() bool {
 }
 
 // CompressedRecords holds records without explicit hash keys. The server expands and validates them.
-// If they are all of the batch's records for one shard, it stores the frames without compressing again.
+// If they are all of the batch's records for one shard, it may store the frames without compressing again.
 type CompressedRecords struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For each record, the sizes in bytes of its partition key and of its data.
