@@ -112,7 +112,7 @@ func (s *recordService[S]) ReadRecords(ctx context.Context, req *runnelv1.ReadRe
 		l.back()
 		return nil, wire.Status(err)
 	}
-	bytes, _ := sizes(res.Blocks)
+	bytes, _ := flow.Sizes(res.Blocks)
 	l.shrink(bytes)
 	resp := &runnelv1.ReadRecordsResponse{
 		Stale: res.Stale, Forwarded: res.Forwarded, NextIterator: res.NextToken, MillisBehind: res.MillisBehind, Children: lists.Map(res.Children, childMessage),
