@@ -158,7 +158,7 @@ func TestCompressionWaitsForFinalize(t *testing.T) {
 		plain, _ := u.sizes("s")
 		u.wantSizes("s", plain, plain)
 
-		u.must(nil, nodes[0].Broker().Cluster().Finalize(t.Context(), metadata.VersionRepair))
+		u.must(nil, u.c.Finalize(t.Context(), metadata.VersionRepair))
 		time.Sleep(time.Second)
 		u.wantCompression("s", client.CompressionInfo{Setting: client.CompressionDefault, Effective: client.CompressionFast})
 		u.putText("s", 4)
