@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/kv/internal/rowform"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -32,15 +33,15 @@ type applier struct {
 	group uint32
 	store storage.Reader
 	batch *storage.Batch
-	state groupRow
-	rows  encoder
+	state rowform.Group
+	rows  rowform.Encoder
 
 	written  map[string]writtenItem // by storage key; also holds the items that were only read
 	cleared  []storage.Span         // ranges of items deleted, in order
 	counters [][]byte               // storage keys that were added to, in order
 
-	outboxes map[outboxID]*outboxRow // a row without events stands for no outbox
-	loaded   []outboxID              // the keys of outboxes, in a deterministic order
+	outboxes map[outboxID]*rowform.Outbox // a row without events stands for no outbox
+	loaded   []outboxID                   // the keys of outboxes, in a deterministic order
 }
 
 type writtenItem struct {
@@ -52,32 +53,32 @@ type writtenItem struct {
 func newApplier(m *machine, b *storage.Batch) *applier {
 	return &applier{
 		group: m.group, store: m.store, batch: b, state: m.state,
-		written: map[string]writtenItem{}, outboxes: map[outboxID]*outboxRow{},
+		written: map[string]writtenItem{}, outboxes: map[outboxID]*rowform.Outbox{},
 	}
 }
 
-func (a *applier) set(k []byte, r row) { a.batch.Set(k, encodeRow(&a.rows, k, r)) }
+func (a *applier) set(k []byte, r rowform.Row) { a.batch.Set(k, rowform.Encode(&a.rows, k, r)) }
 
 // finish writes the rows that many entries may have changed.
 func (a *applier) finish() {
 	for _, k := range a.counters {
 		if w := a.written[string(k)]; w.deferred && !a.clearedSince(k, w) {
-			a.set(k, &itemRow{w.revision, binary.BigEndian.AppendUint64(nil, uint64(w.counter))})
+			a.set(k, &rowform.Item{Revision: w.revision, Value: binary.BigEndian.AppendUint64(nil, uint64(w.counter))})
 		}
 	}
 	for _, id := range a.loaded {
-		if o := a.outboxes[id]; o.events > 0 {
+		if o := a.outboxes[id]; o.Events > 0 {
 			a.set(id.key(a.group), o)
 		} else {
 			a.batch.Delete(id.key(a.group))
 		}
 	}
-	a.set(groupKey(a.group), &a.state)
+	a.set(rowform.GroupKey(a.group), &a.state)
 }
 
 func (c raiseCommand) apply(a *applier) (any, error) {
-	if c.floor > a.state.revision {
-		a.state.revision = c.floor - 1
+	if c.floor > a.state.Revision {
+		a.state.Revision = c.floor - 1
 	}
 	return nil, nil
 }
@@ -114,7 +115,7 @@ func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, e
 	}
 
 	// Nothing has changed so far, and only a disk error, which halts the replica, can follow.
-	a.state.revision++
+	a.state.Revision++
 	for _, r := range t.DeleteRanges {
 		if span := r.span(a.group, p); bytes.Compare(span.Lo, span.Hi) < 0 {
 			a.batch.DeleteRange(span.Lo, span.Hi)
@@ -128,8 +129,8 @@ func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, e
 	}
 	for _, put := range t.Put {
 		k := key.KVItem(a.group, string(p), put.Key)
-		a.set(k, &itemRow{a.state.revision, put.Value})
-		a.written[string(k)] = writtenItem{itemState: itemState{a.state.revision, counterOf(put.Value)}, cleared: len(a.cleared)}
+		a.set(k, &rowform.Item{Revision: a.state.Revision, Value: put.Value})
+		a.written[string(k)] = writtenItem{itemState: itemState{a.state.Revision, counterOf(put.Value)}, cleared: len(a.cleared)}
 	}
 	for _, add := range t.Add {
 		if err := a.add(key.KVItem(a.group, string(p), add.Key), add.Delta); err != nil {
@@ -142,7 +143,7 @@ func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, e
 	for _, e := range t.Emit {
 		a.emit(outboxID{p, e.Stream}, e.record())
 	}
-	return outcome{Revision: a.state.revision}, nil
+	return outcome{Revision: a.state.Revision}, nil
 }
 
 // current returns the state of the item at a storage key, which is zero if there is none.
@@ -174,6 +175,6 @@ func (a *applier) add(k []byte, delta int64) error {
 	if !a.written[string(k)].deferred {
 		a.counters = append(a.counters, k)
 	}
-	a.written[string(k)] = writtenItem{itemState{a.state.revision, old.counter + delta}, len(a.cleared), true}
+	a.written[string(k)] = writtenItem{itemState{a.state.Revision, old.counter + delta}, len(a.cleared), true}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/kv/internal/rowform"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -133,10 +134,10 @@ func (s *Store) serveScan(ctx context.Context, req scanRequest) (Page, error) {
 func (s *Store) serveBacklog(ctx context.Context, req backlogRequest) (Backlog, error) {
 	id := outboxID{req.Partition, req.Stream}
 	return readAt(ctx, s, req.Group, func(r *replica, from storage.Reader) (Backlog, error) {
-		var o outboxRow
-		if found, err := loadRow(from, id.key(req.Group), &o); err != nil || !found {
+		var o rowform.Outbox
+		if found, err := rowform.Load(from, id.key(req.Group), &o); err != nil || !found {
 			return Backlog{}, err
 		}
-		return Backlog{Events: o.events, Bytes: o.bytes, Problem: r.relay.problem(id)}, nil
+		return Backlog{Events: o.Events, Bytes: o.Bytes, Problem: r.relay.problem(id)}, nil
 	})
 }

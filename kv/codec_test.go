@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/kv/internal/rowform"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -23,9 +24,9 @@ var (
 		DiscardEvents: []string{"t"},
 		Emit:          []Event{{Stream: "s", PartitionKey: "k", Data: []byte("ev")}},
 	}
-	goldenBatch = batch{
-		parts:    []part{{shard: 2, from: 9, bytes: 134, events: []uint64{5, 7}}},
-		producer: stream.ProducerID{0: 0xaa, 15: 0xbb}, stream: 3,
+	goldenBatch = rowform.Batch{
+		Parts:    []rowform.Part{{Shard: 2, From: 9, Bytes: 134, Events: []uint64{5, 7}}},
+		Producer: stream.ProducerID{0: 0xaa, 15: 0xbb}, Stream: 3,
 	}
 )
 
@@ -46,13 +47,13 @@ var (
 	}
 	goldenRows = []struct {
 		key []byte
-		row row
+		row rowform.Row
 		hex string
 	}{
-		{groupKey(7), &groupRow{300, 7, 1}, "01 ac02 07 01 fffe2470"},
-		{key.KVItem(7, "p", []byte("e")), &itemRow{300, []byte("val")}, "01 ac02 76616c 702bd70b"},
-		{key.KVEvent(7, "p", "s", 5), &eventRow{"k", []byte("ev")}, "01 016b 6576 9284733a"},
-		{key.KVOutbox(7, "p", "s"), &outboxRow{4, 5, 2, 134, goldenBatch}, "01 04 05 02 8601 " + goldenBatchHex + " 2f21e1fa"},
+		{rowform.GroupKey(7), &rowform.Group{Revision: 300, LastEvent: 7, Outboxes: 1}, "01 ac02 07 01 fffe2470"},
+		{key.KVItem(7, "p", []byte("e")), &rowform.Item{Revision: 300, Value: []byte("val")}, "01 ac02 76616c 702bd70b"},
+		{key.KVEvent(7, "p", "s", 5), &rowform.Event{PartitionKey: "k", Data: []byte("ev")}, "01 016b 6576 9284733a"},
+		{key.KVOutbox(7, "p", "s"), &rowform.Outbox{Revision: 4, Head: 5, Events: 2, Bytes: 134, Batch: goldenBatch}, "01 04 05 02 8601 " + goldenBatchHex + " 2f21e1fa"},
 	}
 )
 
@@ -91,16 +92,18 @@ func TestUnknownCommandsAskForAnUpgrade(t *testing.T) {
 	}
 }
 
-func emptyRowLike(r row) row { return reflect.New(reflect.TypeOf(r).Elem()).Interface().(row) }
+func emptyRowLike(r rowform.Row) rowform.Row {
+	return reflect.New(reflect.TypeOf(r).Elem()).Interface().(rowform.Row)
+}
 
 func TestGoldenRows(t *testing.T) {
 	for _, g := range goldenRows {
 		want := unhex(t, g.hex)
-		if got := encodeRow(&encoder{}, g.key, g.row); !bytes.Equal(got, want) {
+		if got := rowform.Encode(&rowform.Encoder{}, g.key, g.row); !bytes.Equal(got, want) {
 			t.Errorf("%T is encoded as %x, want %x", g.row, got, want)
 		}
 		got := emptyRowLike(g.row)
-		if err := errors.Join(decodeRow(g.key, want, got), checkRow(g.key, want)); err != nil || !reflect.DeepEqual(got, g.row) {
+		if err := errors.Join(rowform.Decode(g.key, want, got), rowform.Check(g.key, want)); err != nil || !reflect.DeepEqual(got, g.row) {
 			t.Errorf("%x is decoded as %+v, %v", want, got, err)
 		}
 	}
@@ -108,10 +111,10 @@ func TestGoldenRows(t *testing.T) {
 
 func TestEveryFlippedBitOfARowIsDetected(t *testing.T) {
 	for _, g := range goldenRows {
-		both := append(bytes.Clone(g.key), encodeRow(&encoder{}, g.key, g.row)...)
+		both := append(bytes.Clone(g.key), rowform.Encode(&rowform.Encoder{}, g.key, g.row)...)
 		for bit := range 8 * len(both) {
 			both[bit/8] ^= 1 << (bit % 8)
-			if err := checkRow(both[:len(g.key)], both[len(g.key):]); !errors.Is(err, storage.ErrCorrupt) {
+			if err := rowform.Check(both[:len(g.key)], both[len(g.key):]); !errors.Is(err, storage.ErrCorrupt) {
 				t.Errorf("%T with bit %d flipped: %v", g.row, bit, err)
 			}
 			both[bit/8] ^= 1 << (bit % 8)
@@ -159,19 +162,19 @@ func FuzzDecodeCommand(f *testing.F) {
 // The checksum would hide the decoders from the fuzzer, so this target calls them directly.
 func FuzzDecodeRow(f *testing.F) {
 	for _, g := range goldenRows {
-		var e encoder
-		g.row.encode(&e)
-		f.Add(e.b)
+		var e rowform.Encoder
+		g.row.Encode(&e)
+		f.Add(e.B)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, g := range goldenRows {
-			_ = checkRow(g.key, b) // must not panic
-			r, again, d := emptyRowLike(g.row), emptyRowLike(g.row), newDecoder(b)
-			if r.decode(d); d.finish() != nil {
+			_ = rowform.Check(g.key, b) // must not panic
+			r, again, d := emptyRowLike(g.row), emptyRowLike(g.row), rowform.NewDecoder(b)
+			if r.Decode(d); d.Finish() != nil {
 				continue
 			}
-			first := encodeRow(&encoder{}, g.key, r)
-			if err := decodeRow(g.key, first, again); err != nil || !bytes.Equal(encodeRow(&encoder{}, g.key, again), first) {
+			first := rowform.Encode(&rowform.Encoder{}, g.key, r)
+			if err := rowform.Decode(g.key, first, again); err != nil || !bytes.Equal(rowform.Encode(&rowform.Encoder{}, g.key, again), first) {
 				t.Fatalf("%+v is decoded again as %+v, %v", r, again, err)
 			}
 		}

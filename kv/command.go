@@ -1,6 +1,10 @@
 package kv
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/runnel-io/runnel/kv/internal/rowform"
+)
 
 const commandVersion = 1
 
@@ -36,14 +40,14 @@ type advanceCommand struct {
 	outbox    outboxID
 	revision  uint64 // that the outbox must have
 	delivered []bool // for each part of the current batch
-	next      batch
+	next      rowform.Batch
 }
 
 // raiseCommand makes all later revisions at least floor.
 type raiseCommand struct{ floor uint64 }
 
-func beginCommand(number byte, size int) *encoder {
-	return &encoder{append(make([]byte, 0, 2+size), commandVersion, number)}
+func beginCommand(number byte, size int) *rowform.Encoder {
+	return &rowform.Encoder{B: append(make([]byte, 0, 2+size), commandVersion, number)}
 }
 
 func (c txnsCommand) encode() []byte {
@@ -52,37 +56,37 @@ func (c txnsCommand) encode() []byte {
 		size += 4 + len(t)
 	}
 	e := beginCommand(commandTxns, size)
-	e.uint(c.limits.bytes)
-	e.uint(c.limits.outboxes)
-	encodeList(e, c.txns, e.bytes)
-	return e.b
+	e.Uint(c.limits.bytes)
+	e.Uint(c.limits.outboxes)
+	rowform.EncodeList(e, c.txns, e.Bytes)
+	return e.B
 }
 
 func (c advanceCommand) encode() []byte {
 	e := beginCommand(commandAdvance, 256)
-	e.string(string(c.outbox.partition))
-	e.string(c.outbox.stream)
-	e.uint(c.revision)
-	encodeList(e, c.delivered, func(delivered bool) {
+	e.String(string(c.outbox.partition))
+	e.String(c.outbox.stream)
+	e.Uint(c.revision)
+	rowform.EncodeList(e, c.delivered, func(delivered bool) {
 		if delivered {
-			e.uint(1)
+			e.Uint(1)
 		} else {
-			e.uint(0)
+			e.Uint(0)
 		}
 	})
-	e.batch(c.next)
-	return e.b
+	e.Batch(c.next)
+	return e.B
 }
 
 func (c raiseCommand) encode() []byte {
 	e := beginCommand(commandRaise, 10)
-	e.uint(c.floor)
-	return e.b
+	e.Uint(c.floor)
+	return e.B
 }
 
 // decodeCommand returns a command that aliases b.
 func decodeCommand(b []byte) (command, error) {
-	d := newDecoder(b)
+	d := rowform.NewDecoder(b)
 	version, number := d.Uint64(), d.Uint64()
 	var c command
 	switch {
@@ -90,51 +94,51 @@ func decodeCommand(b []byte) (command, error) {
 	case version != commandVersion:
 		return nil, fmt.Errorf("unknown command version %d; upgrade Runnel", version)
 	case number == commandTxns:
-		c = txnsCommand{limits: outboxLimits{bytes: d.Uint64(), outboxes: d.Uint64()}, txns: decodeList(d, d.Borrow)}
+		c = txnsCommand{limits: outboxLimits{bytes: d.Uint64(), outboxes: d.Uint64()}, txns: rowform.DecodeList(d, d.Borrow)}
 	case number == commandAdvance:
 		c = advanceCommand{
-			outbox: outboxID{Partition(d.name()), d.name()}, revision: d.Uint64(),
-			delivered: decodeList(d, func() bool { return d.AtMost(1) == 1 }), next: d.batch(),
+			outbox: outboxID{Partition(d.Name()), d.Name()}, revision: d.Uint64(),
+			delivered: rowform.DecodeList(d, func() bool { return d.AtMost(1) == 1 }), next: d.Batch(),
 		}
 	case number == commandRaise:
 		c = raiseCommand{floor: d.Uint64()}
 	default:
 		return nil, fmt.Errorf("unknown command %d; upgrade Runnel", number)
 	}
-	if err := d.finish(); err != nil {
+	if err := d.Finish(); err != nil {
 		return nil, fmt.Errorf("decode command %d: %w", number, err)
 	}
 	return c, nil
 }
 
 func encodeTxn(p Partition, t *Txn) []byte {
-	e := &encoder{make([]byte, 0, 16+len(p)+t.Size()+12*t.operations())}
-	e.string(string(p))
-	encodeList(e, t.If, func(c Condition) { e.bytes(c.Key); e.uint(c.Revision) })
-	encodeList(e, t.DeleteRanges, func(r Range) { e.bytes(r.Start); e.bytes(r.End) })
-	encodeList(e, t.Delete, e.bytes)
-	encodeList(e, t.Put, func(p Put) { e.bytes(p.Key); e.bytes(p.Value) })
-	encodeList(e, t.Add, func(a Add) { e.bytes(a.Key); e.uint(uint64(a.Delta)) })
-	encodeList(e, t.DiscardEvents, e.string)
-	encodeList(e, t.Emit, func(v Event) { e.string(v.Stream); e.string(v.PartitionKey); e.bytes(v.Data) })
-	return e.b
+	e := &rowform.Encoder{B: make([]byte, 0, 16+len(p)+t.Size()+12*t.operations())}
+	e.String(string(p))
+	rowform.EncodeList(e, t.If, func(c Condition) { e.Bytes(c.Key); e.Uint(c.Revision) })
+	rowform.EncodeList(e, t.DeleteRanges, func(r Range) { e.Bytes(r.Start); e.Bytes(r.End) })
+	rowform.EncodeList(e, t.Delete, e.Bytes)
+	rowform.EncodeList(e, t.Put, func(p Put) { e.Bytes(p.Key); e.Bytes(p.Value) })
+	rowform.EncodeList(e, t.Add, func(a Add) { e.Bytes(a.Key); e.Uint(uint64(a.Delta)) })
+	rowform.EncodeList(e, t.DiscardEvents, e.String)
+	rowform.EncodeList(e, t.Emit, func(v Event) { e.String(v.Stream); e.String(v.PartitionKey); e.Bytes(v.Data) })
+	return e.B
 }
 
 // decodeTxn returns a transaction that aliases b. It does not check the limits: a replica must
 // apply whatever a leader has accepted.
 func decodeTxn(b []byte) (Partition, Txn, error) {
-	d := newDecoder(b)
-	p := Partition(d.name())
+	d := rowform.NewDecoder(b)
+	p := Partition(d.Name())
 	t := Txn{
-		If:            decodeList(d, func() Condition { return Condition{d.Borrow(), d.Uint64()} }),
-		DeleteRanges:  decodeList(d, func() Range { return Range{d.Borrow(), d.Borrow()} }),
-		Delete:        decodeList(d, d.Borrow),
-		Put:           decodeList(d, func() Put { return Put{d.Borrow(), d.Borrow()} }),
-		Add:           decodeList(d, func() Add { return Add{d.Borrow(), int64(d.Uint64())} }),
-		DiscardEvents: decodeList(d, d.name),
-		Emit:          decodeList(d, func() Event { return Event{d.name(), d.Text(), d.Borrow()} }),
+		If:            rowform.DecodeList(d, func() Condition { return Condition{d.Borrow(), d.Uint64()} }),
+		DeleteRanges:  rowform.DecodeList(d, func() Range { return Range{d.Borrow(), d.Borrow()} }),
+		Delete:        rowform.DecodeList(d, d.Borrow),
+		Put:           rowform.DecodeList(d, func() Put { return Put{d.Borrow(), d.Borrow()} }),
+		Add:           rowform.DecodeList(d, func() Add { return Add{d.Borrow(), int64(d.Uint64())} }),
+		DiscardEvents: rowform.DecodeList(d, d.Name),
+		Emit:          rowform.DecodeList(d, func() Event { return Event{d.Name(), d.Text(), d.Borrow()} }),
 	}
-	if err := d.finish(); err != nil {
+	if err := d.Finish(); err != nil {
 		return "", Txn{}, fmt.Errorf("decode a transaction: %w", err)
 	}
 	return p, t, nil

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/runnel-io/runnel/kv/internal/rowform"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -16,7 +17,7 @@ type machine struct {
 	store storage.Reader
 
 	// Used only by the goroutine that applies entries.
-	state   groupRow
+	state   rowform.Group
 	pending progress
 
 	revision atomic.Uint64 // state.revision, once published
@@ -38,11 +39,11 @@ func newMachine(group uint32, store storage.Reader) *machine {
 
 // Restore implements raftlog.StateMachine.
 func (m *machine) Restore(r storage.Reader) error {
-	m.state, m.pending = groupRow{}, progress{}
-	if _, err := loadRow(r, groupKey(m.group), &m.state); err != nil {
+	m.state, m.pending = rowform.Group{}, progress{}
+	if _, err := rowform.Load(r, rowform.GroupKey(m.group), &m.state); err != nil {
 		return fmt.Errorf("restore key-value group %d: %w", m.group, err)
 	}
-	m.revision.Store(m.state.revision)
+	m.revision.Store(m.state.Revision)
 	return nil
 }
 
@@ -67,7 +68,7 @@ func (m *machine) ApplyBatch(b *storage.Batch, entries []raftlog.Committed) ([]a
 
 // Published implements raftlog.StateMachine.
 func (m *machine) Published(index uint64) {
-	m.revision.Store(m.state.revision)
+	m.revision.Store(m.state.Revision)
 	m.pending.index = index
 	if observe := m.observer.Load(); observe != nil {
 		(*observe)(m.pending)
@@ -77,15 +78,15 @@ func (m *machine) Published(index uint64) {
 
 // Spans implements raftlog.StateMachine.
 func (m *machine) Spans() []storage.Span {
-	return []storage.Span{spanOf(key.GroupStateBounds(m.group)), spanOf(key.KVBounds(m.group))}
+	return []storage.Span{rowform.Span(key.GroupStateBounds(m.group)), rowform.Span(key.KVBounds(m.group))}
 }
 
 // Export implements raftlog.StateMachine. It verifies each row, so that a snapshot does not spread
 // corruption to other replicas.
 func (m *machine) Export(r storage.Reader, each func(k, v []byte) error) error {
 	for _, span := range m.Spans() {
-		err := scanRows(r, span, false, func(k, v []byte) error {
-			if err := checkRow(k, v); err != nil {
+		err := rowform.Scan(r, span, false, func(k, v []byte) error {
+			if err := rowform.Check(k, v); err != nil {
 				return err
 			}
 			return each(k, v)

@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/runnel-io/runnel/kv/internal/rowform"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -39,7 +40,7 @@ type model struct {
 type modelOutbox struct {
 	revision uint64
 	events   []modelEvent
-	batch    batch
+	batch    rowform.Batch
 }
 
 type modelEvent struct {
@@ -55,7 +56,7 @@ var (
 
 func (o modelOutbox) bytes() (n uint64) {
 	for _, e := range o.events {
-		n += eventCost(e.record)
+		n += rowform.EventCost(e.record)
 	}
 	return n
 }
@@ -109,9 +110,9 @@ func (m *model) advance(c advanceCommand) uint64 {
 	if !ok || o.revision != c.revision {
 		return 0
 	}
-	for i, p := range o.batch.parts {
+	for i, p := range o.batch.Parts {
 		if c.delivered[i] {
-			o.events = slices.DeleteFunc(slices.Clone(o.events), func(e modelEvent) bool { return slices.Contains(p.events, e.number) })
+			o.events = slices.DeleteFunc(slices.Clone(o.events), func(e modelEvent) bool { return slices.Contains(p.Events, e.number) })
 		}
 	}
 	m.revision++
@@ -158,19 +159,19 @@ func (m *model) drawAdvance(t *rapid.T, id outboxID) advanceCommand {
 	var gone []uint64
 	var events []pendingEvent
 	var shards []uint32
-	for _, p := range o.batch.parts {
+	for _, p := range o.batch.Parts {
 		if c.delivered = append(c.delivered, rapid.Bool().Draw(t, "delivered")); c.delivered[len(c.delivered)-1] {
-			gone = append(gone, p.events...)
+			gone = append(gone, p.Events...)
 		}
 	}
 	size := rapid.IntRange(0, 4).Draw(t, "next")
 	for _, e := range o.events {
 		if len(events) < size && !slices.Contains(gone, e.number) {
-			events = append(events, pendingEvent{e.number, eventCost(e.record), putSize{1, e.record.Size()}})
+			events = append(events, pendingEvent{e.number, rowform.EventCost(e.record), putSize{1, e.record.Size()}})
 			shards = append(shards, rapid.Uint32Range(0, 2).Draw(t, "shard"))
 		}
 	}
-	c.next.parts = assign(events, shards)
+	c.next.Parts = assign(events, shards)
 	return c
 }
 
@@ -273,18 +274,18 @@ func (m *model) checkReads(t *rapid.T, store *storage.Store, group uint32, p Par
 }
 
 func (m *model) checkOutbox(t *rapid.T, store *storage.Store, group uint32, id outboxID) {
-	var got outboxRow
-	found, err := loadRow(store, id.key(group), &got)
+	var got rowform.Outbox
+	found, err := rowform.Load(store, id.key(group), &got)
 	check(t, err)
 	want, exists := m.outboxes[id]
-	if found != exists || got.revision != want.revision || got.events != uint64(len(want.events)) || got.bytes != want.bytes() ||
-		!reflect.DeepEqual(got.batch, want.batch) || exists && got.head > want.events[0].number {
+	if found != exists || got.Revision != want.revision || got.Events != uint64(len(want.events)) || got.Bytes != want.bytes() ||
+		!reflect.DeepEqual(got.Batch, want.batch) || exists && got.Head > want.events[0].number {
 		t.Fatalf("outbox %v is %+v, want %+v", id, got, want)
 	}
 	var events []modelEvent
-	check(t, scanRows(store, id.eventSpan(group, 0), false, func(k, v []byte) error {
-		var r eventRow
-		check(t, decodeRow(k, bytes.Clone(v), &r))
+	check(t, rowform.Scan(store, id.eventSpan(group, 0), false, func(k, v []byte) error {
+		var r rowform.Event
+		check(t, rowform.Decode(k, bytes.Clone(v), &r))
 		_, _, _, number, err := key.ParseKVEvent(k)
 		events = append(events, modelEvent{number, stream.Record(r)})
 		return err

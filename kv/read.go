@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/runnel-io/runnel/kv/internal/rowform"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 )
@@ -53,9 +54,9 @@ func readState(from storage.Reader, k []byte) (itemState, error) {
 	if err != nil {
 		return itemState{}, err
 	}
-	var item itemRow
-	err = decodeRow(k, v, &item)
-	state := itemState{item.revision, counterOf(item.value)}
+	var item rowform.Item
+	err = rowform.Decode(k, v, &item)
+	state := itemState{item.Revision, counterOf(item.Value)}
 	return state, errors.Join(err, closer.Close())
 }
 
@@ -95,28 +96,28 @@ func (q Query) after(last []byte) *Query {
 }
 
 func readItem(from storage.Reader, group uint32, p Partition, k []byte) (Item, error) {
-	var item itemRow
-	if _, err := loadRow(from, key.KVItem(group, string(p), k), &item); err != nil {
+	var item rowform.Item
+	if _, err := rowform.Load(from, key.KVItem(group, string(p), k), &item); err != nil {
 		return Item{}, err
 	}
-	return Item{Key: k, Value: item.value, Revision: item.revision}, nil
+	return Item{Key: k, Value: item.Value, Revision: item.Revision}, nil
 }
 
 func readPage(from storage.Reader, group uint32, p Partition, q Query) (Page, error) {
 	var page Page
 	prefix := len(key.KVItem(group, string(p), nil))
 	maxItems, room := cmp.Or(q.MaxItems, MaxPageItems), cmp.Or(q.MaxBytes, defaultPageBytes)
-	err := scanRows(from, q.Range.span(group, p), q.Reverse, func(k, v []byte) error {
-		var item itemRow
-		if err := decodeRow(k, v, &item); err != nil {
+	err := rowform.Scan(from, q.Range.span(group, p), q.Reverse, func(k, v []byte) error {
+		var item rowform.Item
+		if err := rowform.Decode(k, v, &item); err != nil {
 			return err
 		}
-		room -= len(k) - prefix + len(item.value)
+		room -= len(k) - prefix + len(item.Value)
 		if n := len(page.Items); n == maxItems || n > 0 && room < 0 {
 			page.Next = q.after(page.Items[n-1].Key)
-			return errStop
+			return rowform.ErrStop
 		}
-		page.Items = append(page.Items, Item{Key: bytes.Clone(k[prefix:]), Value: bytes.Clone(item.value), Revision: item.revision})
+		page.Items = append(page.Items, Item{Key: bytes.Clone(k[prefix:]), Value: bytes.Clone(item.Value), Revision: item.Revision})
 		return nil
 	})
 	if err != nil {

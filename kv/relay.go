@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/runnel-io/runnel/kv/internal/rowform"
 	"github.com/runnel-io/runnel/kv/internal/shardput"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -76,7 +77,7 @@ func (r *relay) lead(term uint64) {
 		cancel()
 		r.running.Wait()
 	}()
-	err := scanRows(r.disk, spanOf(key.KVOutboxBounds(r.group.ID)), false, func(k, _ []byte) error {
+	err := rowform.Scan(r.disk, rowform.Span(key.KVOutboxBounds(r.group.ID)), false, func(k, _ []byte) error {
 		_, partition, name, err := key.ParseKVOutbox(k)
 		if err == nil {
 			r.wake([]outboxID{{Partition(partition), name}})

@@ -3,6 +3,7 @@ package kv
 import (
 	"bytes"
 
+	"github.com/runnel-io/runnel/kv/internal/rowform"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
@@ -16,9 +17,9 @@ func redactRow(k, v []byte) ([]byte, error) {
 	if _, _, item, err := key.ParseKVItem(k); err != nil || !bytes.HasPrefix(item, []byte(SecretPrefix)) {
 		return v, nil
 	}
-	var r itemRow
-	if err := decodeRow(k, v, &r); err != nil {
+	var r rowform.Item
+	if err := rowform.Decode(k, v, &r); err != nil {
 		return nil, err
 	}
-	return encodeRow(&encoder{}, k, &itemRow{revision: r.revision}), nil
+	return rowform.Encode(&rowform.Encoder{}, k, &rowform.Item{Revision: r.Revision}), nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/kv/internal/eventform"
+	"github.com/runnel-io/runnel/kv/internal/rowform"
 	"github.com/runnel-io/runnel/kv/internal/shardput"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -132,13 +133,13 @@ func (s *sender) setProblem(text string) {
 
 // attempt tries once to settle the current batch, if there is one, and to record the next.
 func (s *sender) attempt(ctx context.Context) (empty bool, err error) {
-	var o outboxRow
-	found, err := loadRow(s.relay.disk, s.id.key(s.relay.group.ID), &o)
+	var o rowform.Outbox
+	found, err := rowform.Load(s.relay.disk, s.id.key(s.relay.group.ID), &o)
 	if err != nil || !found {
 		return !found && err == nil, s.relay.readError(err)
 	}
-	if o.revision != s.revision {
-		s.track(o.revision, o.batch, shardput.Delivery{Inherited: true})
+	if o.Revision != s.revision {
+		s.track(o.Revision, o.Batch, shardput.Delivery{Inherited: true})
 	}
 	if err := s.deliver(ctx, &o); err != nil {
 		return false, err
@@ -146,19 +147,19 @@ func (s *sender) attempt(ctx context.Context) (empty bool, err error) {
 
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	c := advanceCommand{outbox: s.id, revision: o.revision}
+	c := advanceCommand{outbox: s.id, revision: o.Revision}
 	var after uint64 // the last event of the batch
 	for i, d := range s.deliveries {
 		c.delivered = append(c.delivered, d.State == shardput.Delivered)
-		after = max(after, slices.Max(o.batch.parts[i].events))
+		after = max(after, slices.Max(o.Batch.Parts[i].Events))
 	}
 	var planErr error
 	if slices.Contains(c.delivered, false) {
 		planErr = errRerouting // pause first: this node may not know the new shards yet
 	} else {
-		c.next, planErr = s.plan(ctx, max(o.head, after+1))
+		c.next, planErr = s.plan(ctx, max(o.Head, after+1))
 	}
-	if len(c.delivered) == 0 && len(c.next.parts) == 0 {
+	if len(c.delivered) == 0 && len(c.next.Parts) == 0 {
 		return false, cmp.Or(planErr, errOutboxChanged)
 	}
 	if err := s.advance(ctx, c); err != nil {
@@ -171,13 +172,13 @@ func (s *sender) attempt(ctx context.Context) (empty bool, err error) {
 }
 
 // track starts tracking a batch, with initial as the state of each part.
-func (s *sender) track(revision uint64, b batch, initial shardput.Delivery) {
+func (s *sender) track(revision uint64, b rowform.Batch, initial shardput.Delivery) {
 	if initial.Inherited && planted.On(planted.KVBatchDropped) {
 		initial.State = shardput.Refused
 	}
-	s.revision, s.deliveries = revision, make([]shardput.Delivery, len(b.parts))
-	for i, p := range b.parts {
-		initial.SearchStream, initial.SearchFrom = b.stream, p.from
+	s.revision, s.deliveries = revision, make([]shardput.Delivery, len(b.Parts))
+	for i, p := range b.Parts {
+		initial.SearchStream, initial.SearchFrom = b.Stream, p.From
 		s.deliveries[i] = initial
 	}
 }
@@ -197,18 +198,18 @@ func (s *sender) advance(ctx context.Context, c advanceCommand) error {
 }
 
 // deliver puts the parts of the batch that are not settled yet. It returns nil once all are.
-func (s *sender) deliver(ctx context.Context, o *outboxRow) error {
+func (s *sender) deliver(ctx context.Context, o *rowform.Outbox) error {
 	var last uint64
 	for i, d := range s.deliveries {
 		if d.State == shardput.Unsettled {
-			last = max(last, slices.Max(o.batch.parts[i].events))
+			last = max(last, slices.Max(o.Batch.Parts[i].Events))
 		}
 	}
 	if last == 0 {
 		return nil
 	}
 	records := map[uint64]stream.Record{}
-	err := s.scanEvents(ctx, o.head, func(event, _ uint64, r stream.Record) bool {
+	err := s.scanEvents(ctx, o.Head, func(event, _ uint64, r stream.Record) bool {
 		records[event] = stream.Record{PartitionKey: r.PartitionKey, Data: slices.Clone(r.Data)}
 		return event < last
 	})
@@ -219,7 +220,7 @@ func (s *sender) deliver(ctx context.Context, o *outboxRow) error {
 	defer cancel()
 	var shards errgroup.Group
 	shards.SetLimit(concurrentShards)
-	for i, p := range o.batch.parts {
+	for i, p := range o.Batch.Parts {
 		d := &s.deliveries[i]
 		if d.State != shardput.Unsettled {
 			continue
@@ -227,14 +228,14 @@ func (s *sender) deliver(ctx context.Context, o *outboxRow) error {
 		shards.Go(func() error {
 			put := shardput.Put{
 				Streams: s.relay.store.streams, Name: s.id.stream, Elapsed: s.relay.store.cluster.Elapsed,
-				Once: stream.Once{Shard: p.shard, Producer: o.batch.producer, Sequence: o.revision},
+				Once: stream.Once{Shard: p.Shard, Producer: o.Batch.Producer, Sequence: o.Revision},
 			}
-			for _, event := range p.events {
+			for _, event := range p.Events {
 				r, ok := records[event]
 				if !ok { // discarded since the outbox was read
 					return errOutboxChanged
 				}
-				put.Records, _ = eventform.Unpack(put.Records, r) // decodeRow has checked it
+				put.Records, _ = eventform.Unpack(put.Records, r) // rowform.Decode has checked it
 			}
 			return d.Settle(ctx, put)
 		})
@@ -242,14 +243,14 @@ func (s *sender) deliver(ctx context.Context, o *outboxRow) error {
 	if err := shards.Wait(); err != nil {
 		return err
 	}
-	s.rememberEnds(o.batch)
+	s.rememberEnds(o.Batch)
 	return nil
 }
 
 // rememberEnds saves the next batch the round trips that would ask its shards for their ends.
-func (s *sender) rememberEnds(b batch) {
-	for i, p := range b.parts {
-		if id := (stream.ShardID{Stream: b.stream, Index: p.shard}); s.deliveries[i].End > 0 {
+func (s *sender) rememberEnds(b rowform.Batch) {
+	for i, p := range b.Parts {
+		if id := (stream.ShardID{Stream: b.Stream, Index: p.Shard}); s.deliveries[i].End > 0 {
 			s.ends[id] = s.deliveries[i].End
 		} else {
 			delete(s.ends, id) // a search from there could find this batch instead of the next
@@ -261,9 +262,9 @@ func (s *sender) rememberEnds(b batch) {
 // sealed events; cost is that of the stored form.
 func (s *sender) scanEvents(ctx context.Context, from uint64, each func(event, cost uint64, r stream.Record) bool) error {
 	var keyErr error // is no fault of the replica, so it must not reach readError
-	err := scanRows(s.relay.disk, s.id.eventSpan(s.relay.group.ID, from), false, func(k, v []byte) error {
-		var r eventRow
-		if err := decodeRow(k, v, &r); err != nil {
+	err := rowform.Scan(s.relay.disk, s.id.eventSpan(s.relay.group.ID, from), false, func(k, v []byte) error {
+		var r rowform.Event
+		if err := rowform.Decode(k, v, &r); err != nil {
 			return err
 		}
 		_, _, _, event, err := key.ParseKVEvent(k)
@@ -272,8 +273,8 @@ func (s *sender) scanEvents(ctx context.Context, from uint64, each func(event, c
 		}
 		var opened stream.Record
 		opened, keyErr = eventform.Open(ctx, s.relay.store.cfg.Keys, s.id.stream, stream.Record(r))
-		if keyErr != nil || !each(event, eventCost(stream.Record(r)), opened) {
-			return errStop
+		if keyErr != nil || !each(event, rowform.EventCost(stream.Record(r)), opened) {
+			return rowform.ErrStop
 		}
 		return nil
 	})
@@ -281,31 +282,31 @@ func (s *sender) scanEvents(ctx context.Context, from uint64, each func(event, c
 }
 
 // plan returns a batch of the oldest events from a number on. It has no parts if there are none.
-func (s *sender) plan(ctx context.Context, from uint64) (batch, error) {
+func (s *sender) plan(ctx context.Context, from uint64) (rowform.Batch, error) {
 	streams := s.relay.store.streams
 	if _, _, err := streams.Route(s.id.stream, nil); err != nil { // before reading events for a missing stream
-		return batch{}, err
+		return rowform.Batch{}, err
 	}
 	var events []pendingEvent
 	var keys []string
 	var records []stream.Record
 	var total putSize
 	err := s.scanEvents(ctx, from, func(event, cost uint64, r stream.Record) bool {
-		records, _ = eventform.Unpack(records[:0], r) // decodeRow has checked it
-		e := pendingEvent{event, cost, putSize{len(records), eventform.Size(records) + recordOverhead*len(records)}}
+		records, _ = eventform.Unpack(records[:0], r) // rowform.Decode has checked it
+		e := pendingEvent{event, cost, putSize{len(records), eventform.Size(records) + rowform.RecordOverhead*len(records)}}
 		events, keys, total = append(events, e), append(keys, records[0].PartitionKey), total.plus(e.size)
 		return total.records < batchRecords && total.bytes < batchBytes
 	})
 	if err != nil || len(events) == 0 {
-		return batch{}, err
+		return rowform.Batch{}, err
 	}
 	id, shards, err := streams.Route(s.id.stream, keys)
 	if err != nil {
-		return batch{}, err
+		return rowform.Batch{}, err
 	}
-	b := batch{parts: assign(events, shards), producer: s.relay.producer(s.id), stream: id}
+	b := rowform.Batch{Parts: assign(events, shards), Producer: s.relay.producer(s.id), Stream: id}
 	if err := s.locate(ctx, b); err != nil {
-		return batch{}, err
+		return rowform.Batch{}, err
 	}
 	return b, nil
 }
@@ -322,14 +323,14 @@ type putSize struct{ records, bytes int }
 func (a putSize) plus(b putSize) putSize { return putSize{a.records + b.records, a.bytes + b.bytes} }
 
 // assign divides the longest possible prefix of events into one idempotent put per shard.
-func assign(events []pendingEvent, shards []uint32) []part {
-	var parts []part
+func assign(events []pendingEvent, shards []uint32) []rowform.Part {
+	var parts []rowform.Part
 	var sizes []putSize
 	index := map[uint32]int{}
 	for i, shard := range shards {
 		at, known := index[shard]
 		if !known {
-			at, index[shard], parts = len(parts), len(parts), append(parts, part{shard: shard})
+			at, index[shard], parts = len(parts), len(parts), append(parts, rowform.Part{Shard: shard})
 			sizes = append(sizes, putSize{})
 		}
 		p := &parts[at]
@@ -337,27 +338,27 @@ func assign(events []pendingEvent, shards []uint32) []part {
 		if known && (sizes[at].records > stream.MaxPutRecords || sizes[at].bytes > stream.MaxOnceBytes) {
 			break
 		}
-		p.events, p.bytes = append(p.events, events[i].number), p.bytes+events[i].cost
+		p.Events, p.Bytes = append(p.Events, events[i].number), p.Bytes+events[i].cost
 	}
 	return parts
 }
 
 // locate sets the position at which a search for each part would begin.
-func (s *sender) locate(ctx context.Context, b batch) error {
+func (s *sender) locate(ctx context.Context, b rowform.Batch) error {
 	if time.Since(s.endsSince) > endsTimeout {
 		clear(s.ends)
 		s.endsSince = time.Now()
 	}
 	var shards errgroup.Group
 	shards.SetLimit(concurrentShards)
-	for i := range b.parts {
-		p := &b.parts[i]
-		if p.from = s.ends[stream.ShardID{Stream: b.stream, Index: p.shard}]; p.from > 0 {
+	for i := range b.Parts {
+		p := &b.Parts[i]
+		if p.From = s.ends[stream.ShardID{Stream: b.Stream, Index: p.Shard}]; p.From > 0 {
 			continue
 		}
 		shards.Go(func() (err error) {
 			var id stream.StreamID
-			if id, p.from, err = s.relay.store.streams.End(ctx, s.id.stream, p.shard); err == nil && id != b.stream {
+			if id, p.From, err = s.relay.store.streams.End(ctx, s.id.stream, p.Shard); err == nil && id != b.Stream {
 				err = errRerouting
 			}
 			return err

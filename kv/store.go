@@ -208,7 +208,7 @@ func checkTxn(p Partition, t *Txn) error { return cmp.Or(p.check(), t.check()) }
 
 // groupOf returns the group that stores a partition. The mapping is part of the format.
 func groupOf[T any](p Partition, groups []T) T {
-	return groups[crc32.Checksum([]byte(p), castagnoli)%uint32(len(groups))]
+	return groups[crc32.Checksum([]byte(p), crc32.MakeTable(crc32.Castagnoli))%uint32(len(groups))]
 }
 
 // ensureGroup returns the submitter of a partition's group, after creating the store's groups if

@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/testkit/clustertest"
+	"github.com/runnel-io/runnel/kv/internal/rowform"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage/key"
@@ -250,7 +251,7 @@ func TestACorruptReplicaIsQuarantinedAndRebuilt(t *testing.T) {
 		leader := w.leader(t)
 		p, k := w.at(leader), key.KVItem(testGroup, "p", []byte("k"))
 		b := p.Disk.NewBatch()
-		b.Set(k, bytes.Replace(encodeRow(&encoder{}, k, &itemRow{1, []byte("intact")}), []byte("intact"), []byte("broken"), 1))
+		b.Set(k, bytes.Replace(rowform.Encode(&rowform.Encoder{}, k, &rowform.Item{Revision: 1, Value: []byte("intact")}), []byte("intact"), []byte("broken"), 1))
 		check(t, b.Commit(true))
 		b.Close()
 

@@ -1,4 +1,4 @@
-package kv
+package rowform
 
 import (
 	"cmp"
@@ -17,13 +17,16 @@ type checker struct {
 	in      kind.Inspection
 	corrupt bool // a row could not be decoded, which makes the counts meaningless
 
-	stored, found groupRow
+	stored, found Group
 	counted, have map[outboxID]eventCount // by the outbox rows, and among the event rows
 }
 
+type outboxID struct{ partition, stream string }
+
 type eventCount struct{ events, bytes uint64 }
 
-func newChecker(in kind.Inspection) kind.Checker {
+// NewChecker implements kind.Kind.NewChecker.
+func NewChecker(in kind.Inspection) kind.Checker {
 	return &checker{in: in, counted: map[outboxID]eventCount{}, have: map[outboxID]eventCount{}}
 }
 
@@ -35,28 +38,28 @@ func (c *checker) Row(k, v []byte) {
 }
 
 func (c *checker) add(k, v []byte) error {
-	r, err := parseRow(k, v)
+	r, err := Parse(k, v)
 	if err != nil {
 		return err
 	}
 	switch r := r.(type) {
-	case *groupRow:
+	case *Group:
 		c.stored = *r
-	case *itemRow:
-		c.found.revision = max(c.found.revision, r.revision)
-	case *outboxRow:
+	case *Item:
+		c.found.Revision = max(c.found.Revision, r.Revision)
+	case *Outbox:
 		_, p, name, _ := key.ParseKVOutbox(k)
-		c.counted[outboxID{Partition(p), name}] = eventCount{r.events, r.bytes}
-		c.found.revision = max(c.found.revision, r.revision)
-		c.found.outboxes++
-	case *eventRow:
+		c.counted[outboxID{p, name}] = eventCount{r.Events, r.Bytes}
+		c.found.Revision = max(c.found.Revision, r.Revision)
+		c.found.Outboxes++
+	case *Event:
 		_, p, name, event, _ := key.ParseKVEvent(k)
-		id := outboxID{Partition(p), name}
-		c.have[id] = eventCount{c.have[id].events + 1, c.have[id].bytes + eventCost(stream.Record(*r))}
+		id := outboxID{p, name}
+		c.have[id] = eventCount{c.have[id].events + 1, c.have[id].bytes + EventCost(stream.Record(*r))}
 		if _, ok := c.counted[id]; !ok {
 			c.counted[id] = eventCount{} // so that Finish notices a missing outbox row
 		}
-		c.found.lastEvent = max(c.found.lastEvent, event)
+		c.found.LastEvent = max(c.found.LastEvent, event)
 	}
 	return nil
 }
@@ -66,9 +69,9 @@ func (c *checker) Finish() kind.Contents {
 		return kind.Contents{}
 	}
 	where := fmt.Sprintf("group %d", c.in.Group)
-	if c.found.revision > c.stored.revision || c.found.lastEvent > c.stored.lastEvent || c.found.outboxes != c.stored.outboxes {
+	if c.found.Revision > c.stored.Revision || c.found.LastEvent > c.stored.LastEvent || c.found.Outboxes != c.stored.Outboxes {
 		c.in.Report(kind.BadRow, where, "its counters are revision %d, event %d and %d outboxes, but its rows have revision %d, event %d and %d outboxes",
-			c.stored.revision, c.stored.lastEvent, c.stored.outboxes, c.found.revision, c.found.lastEvent, c.found.outboxes)
+			c.stored.Revision, c.stored.LastEvent, c.stored.Outboxes, c.found.Revision, c.found.LastEvent, c.found.Outboxes)
 	}
 	ids := slices.SortedFunc(maps.Keys(c.counted), func(a, b outboxID) int {
 		return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.stream, b.stream))
