@@ -51,9 +51,9 @@ func (c *Cluster) kindOf(group uint32) (Kind, error) {
 // Groups returns the groups of a kind in ascending order, according to this node's metadata.
 func (c *Cluster) Groups(kind uint8) []uint32 { return c.meta.GroupsOfKind(kind) }
 
-// EnsureGroups returns the groups of a kind once they have enough replicas to take writes. If the
+// EnsureGroups returns a kind's initial groups once they have enough replicas to take writes. If the
 // kind has none, it first calls RequireVersion and creates n groups, or as many as there are groups
-// of shards if n is not positive. A kind's groups never change afterwards, whatever n is. If they
+// of shards if n is not positive. The initial groups never change afterwards, whatever n is. If they
 // are ready already, EnsureGroups asks no other node.
 func (c *Cluster) EnsureGroups(ctx context.Context, kind uint8, n int) ([]uint32, error) {
 	k, ok := c.kinds[kind]
@@ -83,7 +83,8 @@ func (c *Cluster) EnsureGroups(ctx context.Context, kind uint8, n int) ([]uint32
 }
 
 func (c *Cluster) readyGroups(kind uint8) (groups []uint32, ready bool) {
-	groups = c.Groups(kind)
+	_, initial := c.meta.InitialGroups(kind)
+	groups = c.Groups(kind)[:initial]
 	t := c.meta.Topology()
 	for _, id := range groups {
 		if !c.meta.Bootstrapped(id) || !t.Complete(id) {

@@ -18,7 +18,7 @@ const maxGroupsOfKind = 256
 
 const kindsRow = "kinds"
 
-// AddGroups adds the data groups of a kind other than KindShards. The set is fixed, so that
+// AddGroups adds the initial groups of a kind other than KindShards. That set is fixed, so that
 // keys can be hashed onto it: if the kind already has groups, the command succeeds and
 // changes nothing. It requires VersionKinds.
 type AddGroups struct {
@@ -35,7 +35,26 @@ func (c *AddGroups) fields(f *codec) {
 	f.strings(&c.Homes)
 }
 
-// groupSet is the consecutive groups that one AddGroups added.
+// GrowKind is Grow for a kind that AddGroups has created.
+type GrowKind struct {
+	Grow
+	Kind uint8
+}
+
+func (c *GrowKind) fields(f *codec) {
+	c.Grow.fields(f)
+	f.byte(&c.Kind)
+}
+
+// Reroute sets a document that says which group has which data. Unlike SetDocument, it is
+// rejected while a backup pins the groups.
+type Reroute struct{ Document SetDocument }
+
+func (c *Reroute) fields(f *codec) { c.Document.fields(f) }
+
+func (m *Machine) reroute(c *Reroute) *stream.Error { return m.setDocument(&c.Document) }
+
+// groupSet is the consecutive groups that one AddGroups or GrowKind added.
 type groupSet struct {
 	kind         uint8
 	first, count uint32
@@ -74,10 +93,31 @@ func (m *Machine) GroupsOfKind(kind uint8) []uint32 {
 	return groups
 }
 
+// InitialGroups returns the consecutive groups that AddGroups gave a kind. count is 0 before that.
+func (m *Machine) InitialGroups(kind uint8) (first, count uint32) {
+	for _, s := range m.view.sys.Load().kinds {
+		if s.kind == kind {
+			return s.first, s.count
+		}
+	}
+	return 0, 0
+}
+
+func (m *Machine) growKind(c *GrowKind) *stream.Error {
+	if !m.sys.kinds.has(c.Kind) || c.Group != m.sys.groups+1 {
+		return stream.Errorf(stream.CodeInvalidArgument, "cannot add group %d to kind %d: the kind must have groups, and the next group is %d", c.Group, c.Kind, m.sys.groups+1)
+	}
+	return m.appendGroups(&AddGroups{Kind: c.Kind, Count: 1, Homes: []string{c.Home}})
+}
+
 func (m *Machine) addGroups(c *AddGroups) *stream.Error {
 	if m.sys.kinds.has(c.Kind) {
 		return nil
 	}
+	return m.appendGroups(c)
+}
+
+func (m *Machine) appendGroups(c *AddGroups) *stream.Error {
 	if err := m.checkAddGroups(c); err != nil {
 		return err
 	}
@@ -139,7 +179,7 @@ func decodeGroupSets(b []byte, sys system) (sets groupSets, err error) {
 	last := uint64(sys.founding) // the founding groups hold shards
 	for i, s := range sets {
 		end := uint64(s.first) + uint64(s.count) - 1
-		if s.kind == KindShards || sets[:i].has(s.kind) || s.count == 0 || uint64(s.first) <= last || end > uint64(sys.groups) {
+		if s.kind == KindShards || sets[:i].has(s.kind) && s.count > 1 || s.count == 0 || uint64(s.first) <= last || end > uint64(sys.groups) {
 			return nil, fmt.Errorf("kind %d cannot have %d groups from group %d on", s.kind, s.count, s.first)
 		}
 		last = end

@@ -235,7 +235,7 @@ func TestKindsRowIsWhatTheFormatSays(t *testing.T) {
 		"no groups":        {{1, 3, 0}},
 		"a founding group": {{1, 2, 1}},
 		"a missing group":  {{1, 303, 2}},
-		"a kind twice":     {{1, 3, 1}, {1, 4, 1}},
+		"a kind twice":     {{1, 3, 1}, {1, 4, 2}},
 		"an overlap":       {{1, 3, 2}, {2, 4, 1}},
 	} {
 		if _, err := decodeGroupSets(bad.encode(), sys); err == nil {
