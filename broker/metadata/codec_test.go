@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/runnel-io/runnel/internal/domain/spans"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -76,6 +77,9 @@ func samples() []Command {
 		&UpdateDelivery{Name: "n", Version: 3, Definition: []byte{4}},
 		&AddGroups{Kind: 1, Count: 300, Homes: []string{"a", "b"}},
 		&SetCompression{Name: "n", Compression: 3},
+		&BeginMove{Stream: 7, Moves: []spans.Move{{Shard: 1, To: 2}}},
+		&FinishMove{Stream: 7, Shards: []ShardHistory{{1, &spans.History{Moves: 3, Head: 2, Spans: []spans.Span{{Group: 4, Last: 9, LastMs: 8}}, DroppedLast: 5, Former: []uint32{4}}}}},
+		&DropSpans{Stream: 7, Shards: []ShardHistory{{1, &spans.History{Moves: 3, Head: 2, DroppedLast: 9, Former: []uint32{4}}}}},
 		&SetQueue{Document: "queue/q", Stream: "s", StreamID: 300, Old: []byte("a"), New: []byte("b"), Limits: l},
 	}
 }
@@ -128,7 +132,7 @@ func FuzzRows(f *testing.F) {
 	s := &Stream{Name: "n", Status: Updating, Op: &Operation{Kind: OpReshard, Step: StepClose, First: 3, Count: 2}, ScaledMs: []int64{1}}
 	sh := &Shard{Parent: -1, Adjacent: -1, Phase: Open}
 	sys := system{groups: 2, ready: []bool{true, false}}
-	for _, b := range [][]byte{s.encode(), sh.encode(), sys.encode(), encodeTombstone(7), groupSets{{1, 1, 2}}.encode()} {
+	for _, b := range [][]byte{s.encode(), encodeShard(sh), sys.encode(), encodeTombstone(7), groupSets{{1, 1, 2}}.encode()} {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -138,7 +142,7 @@ func FuzzRows(f *testing.F) {
 			}
 		}
 		if sh, err := decodeShard(stream.ShardID{}, b); err == nil {
-			if again, err := decodeShard(stream.ShardID{}, sh.encode()); err != nil || !reflect.DeepEqual(sh, again) {
+			if again, err := decodeShard(stream.ShardID{}, encodeShard(sh)); err != nil || !reflect.DeepEqual(sh, again) {
 				t.Fatalf("shard: %v", err)
 			}
 		}

@@ -183,14 +183,6 @@ type RetentionAnswer struct {
 	Begun  bool // false: nothing is to be done
 }
 
-// Child is a shard to plan.
-type Child struct {
-	Range    stream.HashRange
-	Parent   uint32
-	Adjacent int64 // -1 for none
-	Group    uint32
-}
-
 func (f *codec) children(v *[]Child) {
 	list(f, v, 35, func(c *Child) {
 		f.hashRange(&c.Range)

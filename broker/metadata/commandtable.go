@@ -62,6 +62,9 @@ var commandTable = newTable(
 	define(49, (*Machine).updateDelivery, traits{rate: perAccount(5)}),
 	define(50, (*Machine).addGroups, traits{blockedByBackup: true, minVersion: VersionKinds}),
 	define(51, (*Machine).setCompression, traits{rate: perStream(5), minVersion: VersionRepair}),
+	define(52, (*Machine).beginMove, traits{blockedByBackup: true, minVersion: VersionRepair}),
+	define(53, (*Machine).finishMove, traits{minVersion: VersionRepair}),
+	define(54, (*Machine).dropSpans, traits{blockedByBackup: true, minVersion: VersionRepair}),
 	define(160, (*Machine).setQueue, traits{rate: perAccount(100), freesSpace: true, blockedByBackup: true, minVersion: VersionJournal}),
 )
 

@@ -24,7 +24,8 @@ var releasedNumbers = map[byte]string{
 	36: "RegisterConsumer", 37: "DeregisterConsumer", 38: "SetCommitment", 39: "AddKey", 40: "ChangeKey",
 	41: "RenewDataKey", 42: "Rescale", 43: "Sealed", 44: "CreateDelivery", 45: "UpdateDelivery",
 	46: "MoveDelivery", 47: "TagDelivery", 48: "SetDocument", 49: "UpdateDelivery",
-	50: "AddGroups", 51: "SetCompression", 160: "SetQueue",
+	50: "AddGroups", 51: "SetCompression", 52: "BeginMove", 53: "FinishMove", 54: "DropSpans",
+	160: "SetQueue",
 }
 
 // lastOfVersion3 is the highest number that a binary of format version 3 can decode.

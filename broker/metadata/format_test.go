@@ -75,6 +75,9 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 		name + "03" + "0104",
 		"01" + "ac02" + "02" + "0161" + "0162",
 		name + "03",
+		"07" + "01" + "0102",
+		"07" + "01" + "01" + "030205" + "01040908" + "0104",
+		"07" + "01" + "01" + "030209" + "00" + "0104",
 		"0771756575652f71" + "0173" + "ac02" + "0161" + "0162" + limits,
 	}
 	for i, c := range samples() {
@@ -106,7 +109,7 @@ func TestRowsAreWhatTheFormatSays(t *testing.T) {
 	}{
 		{"stream", "01" + "016e" + "03" + "0102" + "18" + "03" + "04" + "010a" + "01" + "0303" + "0506" + "0708" + "09", st.encode()},
 		{"idle stream", "01" + "016e" + "02" + "0000" + "00" + "00" + "00" + "00" + "00", idle.encode()},
-		{"shard", "01" + "03" + zeros + strings.Repeat("ff", 16) + "01" + "02" + "03" + "04" + "05" + "00" + "07", sh.encode()},
+		{"shard", "01" + "03" + zeros + strings.Repeat("ff", 16) + "01" + "02" + "03" + "04" + "05" + "00" + "07", encodeShard(sh)},
 		{
 			"system", "01" + "ac02" + "02" + zeros[2:] + "01" + "02" + "01" + "0100" + "02" + zeros + zeros[2:] + "02" + "01" + zeros + zeros[2:] + "01",
 			sys.encode(),
@@ -150,7 +153,7 @@ func TestRowsWithUnknownValuesAreRefused(t *testing.T) {
 		}
 	}
 	for _, p := range []Phase{0, 4} {
-		if _, err := decodeShard(stream.ShardID{}, (&Shard{Phase: p}).encode()); err == nil {
+		if _, err := decodeShard(stream.ShardID{}, encodeShard(&Shard{Phase: p})); err == nil {
 			t.Errorf("a shard with phase %d is taken", p)
 		}
 	}

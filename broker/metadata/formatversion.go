@@ -18,7 +18,7 @@ const (
 	VersionDense   = 3 // and their headers
 	VersionKinds   = 4 // data groups of kinds other than KindShards
 	VersionJournal = 5 // the journal, one pack per entry and stream, tiering, and queues
-	VersionRepair  = 6 // accepted losses of records, caps on stored bytes and regions, and compression
+	VersionRepair  = 6 // accepted losses of records, caps on stored bytes and regions, compression, and moves of shards
 )
 
 // Readable returns an error if this binary does not support the format version in use.

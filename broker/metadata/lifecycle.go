@@ -35,10 +35,13 @@ func (m *Machine) active(name string) (*Stream, *stream.Error) {
 type Rescaling struct{ Stream stream.StreamID }
 
 func (r *Rescaling) Error() string {
-	return fmt.Sprintf("stream incarnation %d is being scaled automatically", r.Stream)
+	return fmt.Sprintf("stream incarnation %d is being scaled or balanced automatically", r.Stream)
 }
 
 func errRescaling(s *Stream) *stream.Error {
+	if s.Op.Kind == OpMove {
+		return stream.Wrap(stream.CodeUnavailable, &Rescaling{s.ID}, "shards of the stream are moving to other groups")
+	}
 	return stream.Wrap(stream.CodeUnavailable, &Rescaling{s.ID}, "the stream is being scaled automatically to match its traffic")
 }
 
@@ -168,9 +171,9 @@ func (m *Machine) setRetention(c *SetRetention, answer *any) *stream.Error {
 	case old.Op != nil:
 		return errRescaling(old)
 	case c.Hours < old.RetentionHours && !c.MayDecrease:
-		return m.cfg.Account.retentionShrinks(c, old.RetentionHours)
+		return m.reject(c.Name).RetentionShrinks(c.Hours, old.RetentionHours)
 	case c.Hours > old.RetentionHours && !c.MayIncrease:
-		return m.cfg.Account.retentionGrows(c, old.RetentionHours)
+		return m.reject(c.Name).RetentionGrows(c.Hours, old.RetentionHours)
 	case c.Hours == old.RetentionHours:
 		*answer = &RetentionAnswer{Stream: old.ID}
 		return nil

@@ -284,7 +284,7 @@ func (m *Machine) put(old, s *Stream, places ...int) {
 	m.changed = append(m.changed, s.ID)
 	m.batch.Set(key.MetaStream(s.ID), s.encode())
 	for _, i := range places {
-		m.batch.Set(key.MetaShard(s.shards[i].ID), s.shards[i].encode())
+		m.batch.Set(key.MetaShard(s.shards[i].ID), encodeShard(s.shards[i]))
 	}
 }
 

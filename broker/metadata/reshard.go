@@ -3,6 +3,7 @@ package metadata
 import (
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/metadata/internal/shardmap"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -32,7 +33,7 @@ func (m *Machine) splitShard(c *SplitShard) *stream.Error {
 	}
 	lo, hi, serr := sh.Range.Split(c.At)
 	if serr != nil {
-		return m.cfg.Account.badSplit(c, sh.Range)
+		return m.reject(c.Name).BadSplit(c.Shard, c.At, sh.Range)
 	}
 	if sh.Phase != Open {
 		return m.cfg.Account.Resharded(c.Shard, c.Name)
@@ -65,7 +66,7 @@ func (m *Machine) mergeShards(c *MergeShards) *stream.Error {
 	}
 	union, jerr := parents[0].Range.Join(parents[1].Range)
 	if jerr != nil {
-		return m.cfg.Account.notAdjacent(c)
+		return m.reject(c.Name).NotAdjacent(c.Shard, c.Adjacent)
 	}
 	if err := m.checkGroups(c.Group); err != nil {
 		return err
@@ -209,11 +210,11 @@ func (s *Stream) RoundParents() []uint32 {
 	return slices.Compact(out)
 }
 
-func (op *Operation) resharding() bool { return op.Kind == OpReshard || op.Kind == OpRescale }
+func resharding(op *Operation) bool { return op.Kind == OpReshard || op.Kind == OpRescale }
 
 func (m *Machine) flip(c *Flip) *stream.Error {
 	old, ok := m.streams[c.Stream]
-	if !ok || old.Op == nil || !old.Op.resharding() || old.Op.Step != StepClose || old.Op.First != c.First {
+	if !ok || old.Op == nil || !resharding(old.Op) || old.Op.Step != StepClose || old.Op.First != c.First {
 		return errStale("flip", c.Stream)
 	}
 	parents := old.RoundParents()
@@ -270,5 +271,5 @@ func (m *Machine) opened(c *Opened) *stream.Error {
 
 // atTarget tells whether a change of the shard count has reached its ranges.
 func (s *Stream) atTarget() bool {
-	return s.Op.Kind == OpReshard && reached(s.open, stream.EvenRanges(int(s.Op.Target)))
+	return s.Op.Kind == OpReshard && shardmap.Reached(s.open, stream.EvenRanges(int(s.Op.Target)))
 }

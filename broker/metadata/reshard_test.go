@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/runnel-io/runnel/broker/metadata/internal/shardmap"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -65,7 +66,7 @@ func TestUpdateShardCountBounds(t *testing.T) {
 			t.Fatalf("current %d, want %d", a.Current, before)
 		}
 		w.settle("u")
-		if !reached(w.stream("u").OpenShards(), stream.EvenRanges(int(target))) {
+		if !shardmap.Reached(w.stream("u").OpenShards(), stream.EvenRanges(int(target))) {
 			t.Fatalf("target %d is not reached", target)
 		}
 	}
@@ -134,7 +135,7 @@ func TestPlanReachesEvenRanges(t *testing.T) {
 			}
 			open = play(t, open, children, &next)
 		}
-		if !reached(open, target) {
+		if !shardmap.Reached(open, target) {
 			t.Fatalf("ended with %d shards", len(open))
 		}
 	})

@@ -63,10 +63,10 @@ func (s *Stream) fields(f *codec) {
 	if f.decoding {
 		s.Op = &Operation{}
 	}
-	s.Op.fields(f)
+	f.operation(s.Op)
 }
 
-func (op *Operation) fields(f *codec) {
+func (f *codec) operation(op *Operation) {
 	f.byte((*byte)(&op.Kind))
 	f.byte((*byte)(&op.Step))
 	f.time(&op.DueMs)
@@ -74,7 +74,7 @@ func (op *Operation) fields(f *codec) {
 	f.uint32(&op.First)
 	f.uint32(&op.Count)
 	f.uint32(&op.Hours)
-	f.require(op.Kind >= OpCreate && op.Kind <= OpUnseal && op.Step >= StepOpen && op.Step <= StepFinish)
+	f.require(op.Kind >= OpCreate && op.Kind <= OpMove && op.Step >= StepOpen && op.Step <= StepFinish)
 }
 
 func (s *Stream) encode() []byte { return encode(s.fields) }
@@ -84,7 +84,7 @@ func decodeStream(id stream.StreamID, b []byte) (*Stream, error) {
 	return s, decode(b, fmt.Sprintf("metadata row of stream incarnation %d", id), s.fields)
 }
 
-func (sh *Shard) fields(f *codec) {
+func (f *codec) shard(sh *Shard) {
 	f.byte((*byte)(&sh.Phase))
 	f.hashRange(&sh.Range)
 	f.uint32(&sh.Group)
@@ -95,13 +95,21 @@ func (sh *Shard) fields(f *codec) {
 	f.optionalIndex(&sh.Parent)
 	f.optionalIndex(&sh.Adjacent)
 	f.require(sh.Phase >= Planned && sh.Phase <= Closed)
+	f.added(1, &sh.MovingTo)
+	var hasHistory uint32
+	if sh.History != nil {
+		hasHistory = 1
+	}
+	if f.added(2, &hasHistory); hasHistory != 0 {
+		f.history(&sh.History)
+	}
 }
 
-func (sh *Shard) encode() []byte { return encode(sh.fields) }
+func encodeShard(sh *Shard) []byte { return encode(func(f *codec) { f.shard(sh) }) }
 
 func decodeShard(id stream.ShardID, b []byte) (*Shard, error) {
 	sh := &Shard{ID: id}
-	return sh, decode(b, fmt.Sprintf("metadata row of shard %s", id), sh.fields)
+	return sh, decode(b, fmt.Sprintf("metadata row of shard %s", id), func(f *codec) { f.shard(sh) })
 }
 
 // A tombstone keeps the greatest creation second of a name's last stream as

@@ -1,140 +1,14 @@
 package metadata
 
 import (
-	"fmt"
 	"math/bits"
 	"slices"
 	"sort"
 
+	"github.com/runnel-io/runnel/broker/metadata/internal/shardmap"
 	"github.com/runnel-io/runnel/internal/lib/prefetch"
 	"github.com/runnel-io/runnel/stream"
 )
-
-// Status is where a stream is in its life.
-type Status uint8
-
-// Statuses of a stream.
-const (
-	Creating Status = iota + 1
-	Active
-	Updating
-	Deleting
-)
-
-func (s Status) String() string {
-	switch s {
-	case Creating:
-		return "CREATING"
-	case Active:
-		return "ACTIVE"
-	case Updating:
-		return "UPDATING"
-	case Deleting:
-		return "DELETING"
-	}
-	return fmt.Sprintf("status %d", uint8(s))
-}
-
-// Phase is where a shard is in its life. It only moves forward.
-type Phase uint8
-
-// Phases of a shard. The open shards of a stream tile the hash space in every
-// observable state.
-const (
-	Planned Phase = iota + 1 // not in the map yet: its group is being told
-	Open                     // in the map
-	Closed                   // succeeded by its children, readable until its records expire
-)
-
-func (p Phase) String() string {
-	switch p {
-	case Planned:
-		return "planned"
-	case Open:
-		return "open"
-	case Closed:
-		return "closed"
-	}
-	return fmt.Sprintf("phase %d", uint8(p))
-}
-
-// OpKind is what is being done to a stream.
-type OpKind uint8
-
-// Operations. A stream has at most one.
-const (
-	OpCreate OpKind = iota + 1
-	OpDelete
-	OpReshard
-	OpRetention
-	OpConfigure // its settings have changed; only the delay is left
-	// OpRescale is a round of splits or merges of the cluster's own. The stream stays
-	// ACTIVE; what its owner asks for waits for the end of the round.
-	OpRescale
-	// OpSeal begins or changes the encryption of new records: their groups have to refuse
-	// those that come otherwise. OpUnseal ends it: they have to take plain ones before
-	// anybody sends them.
-	OpSeal
-	OpUnseal
-)
-
-// Step is how far an operation is. It is what a reconciler that starts afresh
-// has to do first; everything it may have done before may be done again.
-type Step uint8
-
-// Steps of operations.
-const (
-	// StepOpen: the shards of the round are in the map (create: will be); their
-	// groups have to prepare and open them.
-	StepOpen Step = iota + 1
-	// StepPlan: the next round of a change of the shard count has to be planned.
-	StepPlan
-	// StepClose: children are planned. Their groups have to prepare them, then
-	// the parents' groups close these, then the map flips.
-	StepClose
-	// StepData: the data groups have to be told (retention, encryption, deletion).
-	StepData
-	// StepFinish: all is done, the stream waits for its life-cycle delay.
-	StepFinish
-)
-
-// Operation is work that a stream waits for.
-type Operation struct {
-	Kind  OpKind
-	Step  Step
-	DueMs int64 // the operation does not end earlier
-	// Target is the shard count of UpdateShardCount, 0 for a single split or merge.
-	Target uint32
-	// First and Count are the indexes of the round's children.
-	First, Count uint32
-	Hours        uint32 // the retention to come
-}
-
-// Shard is a shard as the map knows it.
-type Shard struct {
-	ID         stream.ShardID
-	Range      stream.HashRange
-	Group      uint32
-	Phase      Phase
-	CreatedSec int64 // orders sequence numbers, may run ahead of the clock
-	OpenedMs   int64 // when it entered the map
-	ClosedMs   int64 // when it left it: the OpenedMs of its children
-	End        stream.Position
-	Parent     int64 // index, -1 for none
-	Adjacent   int64 // index of a merge's second parent, -1 for none
-}
-
-// Signpost is what a put needs of a shard. Those of a stream lie side by side, two in a cache line.
-type Signpost struct {
-	Index, Group   uint32
-	CreatedSec     int64
-	startHi, endHi uint64 // the upper halves of its range
-}
-
-// Signpost makes that of the shard.
-func (sh *Shard) Signpost() Signpost {
-	return Signpost{Index: sh.ID.Index, Group: sh.Group, CreatedSec: sh.CreatedSec, startHi: sh.Range.Start.Hi, endHi: sh.Range.End.Hi}
-}
 
 // Stream is a stream at one metadata index. It is immutable: a change makes a
 // new one and closes the channel of Superseded.
@@ -196,7 +70,7 @@ func (s *Stream) find(index uint32) (int, bool) {
 // Route is the place in OpenShards of the shard that holds k, -1 if no shard is open.
 func (s *Stream) Route(k stream.HashKey) int {
 	// Ranges are mostly even: then this is the one, and no other has to be fetched from memory.
-	if even := s.evenPlace(k); len(s.open) > 0 && s.signposts[even].startHi < k.Hi && k.Hi < s.signposts[even].endHi {
+	if even := s.evenPlace(k); len(s.open) > 0 && shardmap.Inside(&s.signposts[even], k) {
 		return even
 	}
 	lo, hi := 0, len(s.open)

@@ -92,56 +92,15 @@ func (a Account) TooManyCreating(name string, limit uint32) *stream.Error {
 		"This request would exceed the limit of %d streams in CREATING state for the account %s in %s.", limit, a.ID, a.Region)
 }
 
-func (a Account) badSplit(c *SplitShard, r stream.HashRange) *stream.Error {
-	a, name := a.of(c.Name)
-	return stream.Errorf(stream.CodeInvalidArgument,
-		"NewStartingHashKey %s used in SplitShard() on shard %s in stream %s under account %s is not both greater than one plus "+
-			"the shard's StartingHashKey %s and less than the shard's EndingHashKey %s.",
-		c.At, stream.ShardName(c.Shard), name, a.ID, r.Start, r.End)
-}
-
-func (a Account) notAdjacent(c *MergeShards) *stream.Error {
-	a, name := a.of(c.Name)
-	return stream.Errorf(stream.CodeInvalidArgument,
-		"Shards %s and %s in stream %s under account %s are not an adjacent pair of shards eligible for merging",
-		stream.ShardName(c.Shard), stream.ShardName(c.Adjacent), name, a.ID)
-}
-
-func retentionTooShort(hours int) *stream.Error {
-	return stream.Errorf(stream.CodeInvalidArgument,
-		"Minimum allowed retention period is %d hours. Requested retention period (%d hours) is too short.",
-		stream.MinRetentionHours, hours)
-}
-
-func retentionTooLong(hours int) *stream.Error {
-	return stream.Errorf(stream.CodeInvalidArgument,
-		"Maximum allowed retention period is %d hours. Requested retention period (%d hours) is too long.",
-		stream.MaxRetentionHours, hours)
-}
-
 // CheckRetention refuses a retention outside the limits of the API.
 func CheckRetention(hours int) *stream.Error {
 	switch {
 	case hours < stream.MinRetentionHours:
-		return retentionTooShort(hours)
+		return rejection.RetentionTooShort(hours)
 	case hours > stream.MaxRetentionHours:
-		return retentionTooLong(hours)
+		return rejection.RetentionTooLong(hours)
 	}
 	return nil
-}
-
-func (a Account) retentionShrinks(c *SetRetention, existing uint32) *stream.Error {
-	_, name := a.of(c.Name)
-	return stream.Errorf(stream.CodeInvalidArgument,
-		"Requested retention period (%d hours) for stream %s can not be shorter than existing retention period (%d hours). "+
-			"Use DecreaseRetentionPeriod API.", c.Hours, name, existing)
-}
-
-func (a Account) retentionGrows(c *SetRetention, existing uint32) *stream.Error {
-	_, name := a.of(c.Name)
-	return stream.Errorf(stream.CodeInvalidArgument,
-		"Requested retention period (%d hours) for stream %s can not be longer than existing retention period (%d hours). "+
-			"Use IncreaseRetentionPeriod API.", c.Hours, name, existing)
 }
 
 // errStale answers a command of the reconciler that no longer fits: another

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/broker/internal/dedup"
+	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/internal/lib/prefetch"
@@ -233,7 +234,7 @@ func (m *Machine) beginRun(b *storage.Batch, s *shard, seg *segment, first strea
 	}
 	m.closeRun(s)
 	m.batch.rows.Set(b, key.SegmentShard(m.group, seg.Class, seg.Segment, s.ID), encodeRuns(append(firsts, first)))
-	m.putRun(s.ID, run{first: first, segment: seg.SegmentID, firstArrivalMs: ms, before: s.Records})
+	m.putRun(s.ID, run{First: first, Segment: seg.SegmentID, FirstArrivalMs: ms, Before: s.Records})
 	s.last = seg.SegmentID
 	return nil
 }
@@ -248,7 +249,7 @@ func (m *Machine) runsIn(in SegmentID, id stream.ShardID) ([]stream.Position, er
 }
 
 func (m *Machine) putRun(id stream.ShardID, x run) {
-	m.batch.runs = append(m.batch.runs, row{Key: key.ShardSegment(m.group, id, x.first), Value: x.encode()})
+	m.batch.runs = append(m.batch.runs, row{Key: key.ShardSegment(m.group, id, x.First), Value: x.Encode()})
 }
 
 // writeRuns puts the rows of the runs into the batch that the entry has begun or closed. They
@@ -269,17 +270,8 @@ func (m *Machine) count(s *shard, seg *segment, block *stream.Outline) {
 	}
 	s.count(h)
 	m.batch.counted = s.among(m.batch.counted)
-	seg.count(&h, int(block.Size))
+	runindex.CountBlock(&seg.SegmentInfo, &h, int(block.Size))
 	m.touchSegment(seg)
-}
-
-func (s *SegmentInfo) count(h *stream.BlockHeader, encodedBytes int) {
-	if s.Blocks == 0 {
-		s.FirstPosition, s.FirstArrivalMs = h.First, h.ArrivedMs
-	}
-	s.LastPosition, s.LastArrivalMs = h.First+stream.Position(h.Count)-1, h.ArrivedMs
-	s.Bytes += uint64(encodedBytes)
-	s.Blocks++
 }
 
 func (s *shard) count(h stream.BlockHeader) {

@@ -6,6 +6,7 @@ import (
 	"hash/crc64"
 
 	"github.com/runnel-io/runnel/broker/internal/dedup"
+	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -75,7 +76,7 @@ type selfApplying interface {
 
 func (m *Machine) applyControl(b *storage.Batch, c Command) (any, error) {
 	switch c.(type) {
-	case CloseShards, SetRetention, SetSealing, DeleteShards:
+	case CloseShards, SetRetention, SetSealing, DeleteShards, FenceShards, AdoptShards:
 		m.batch.commanded = true
 	}
 	switch c := c.(type) {
@@ -135,7 +136,7 @@ func (m *Machine) fold(e raftlog.Committed) {
 func (m *Machine) writeShards(b *storage.Batch) {
 	for _, s := range m.batch.stale {
 		if m.shards[s.ID] == s {
-			b.Set(key.Shard(m.group, s.ID), s.row().encode())
+			b.Set(key.Shard(m.group, s.ID), s.row().Encode())
 		}
 		s.stale = false
 	}
@@ -147,7 +148,7 @@ func (m *Machine) writeShards(b *storage.Batch) {
 func (m *Machine) writeState(b *storage.Batch) {
 	for _, s := range m.batch.segments {
 		if m.segments[s.SegmentID] == s {
-			b.Set(key.Segment(m.group, s.Class, s.Segment), s.encode())
+			b.Set(key.Segment(m.group, s.Class, s.Segment), runindex.EncodeSegment(s.SegmentInfo))
 		}
 		s.dirty = false
 	}

@@ -1,16 +1,11 @@
 package shardlog
 
-import "github.com/runnel-io/runnel/storage/key"
+import "github.com/runnel-io/runnel/broker/internal/runindex"
 
-// The class of a segment combines a retention class with a layout. It is part of every block key,
-// so an entry's rows determine how it is applied, whichever format version a replica has heard of.
-//
-//	0-3    one row per block                              before format version 5
-//	4-6    packs of up to 16 KiB, which are read whole    before format version 5
-//	7-10   one pack per entry and stream; runs locate each block within its pack
+// Package runindex lists the classes.
 const (
-	firstPacked  = 4
-	firstIndexed = key.FirstIndexedClass
+	firstPacked  = runindex.FirstPacked
+	firstIndexed = runindex.FirstIndexed
 	classes      = 11
 )
 
@@ -37,8 +32,8 @@ func Retention(class uint8) uint8 {
 	return class
 }
 
-func isPacked(class uint8) bool  { return class >= firstPacked }
-func isIndexed(class uint8) bool { return class >= firstIndexed }
+func isPacked(class uint8) bool  { return runindex.IsPacked(class) }
+func isIndexed(class uint8) bool { return runindex.IsIndexed(class) }
 
 const (
 	// packedSegments is the factor by which a segment of packs exceeds the configured size. Each

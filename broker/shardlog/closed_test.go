@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -131,7 +132,7 @@ func TestClosedSegmentsThatDoNotFit(t *testing.T) {
 	}
 	for name, harm := range map[string]func(b *storage.Batch){
 		"no segment":      func(b *storage.Batch) { b.Delete(key.Segment(1, 0, 2)) },
-		"another segment": func(b *storage.Batch) { b.Set(key.Segment(1, 0, 2), SegmentInfo{Blocks: 7}.encode()) },
+		"another segment": func(b *storage.Batch) { b.Set(key.Segment(1, 0, 2), runindex.EncodeSegment(SegmentInfo{Blocks: 7})) },
 		"no shard":        func(b *storage.Batch) { b.Delete(key.SegmentShard(1, 0, 2, id(1))) },
 		"another run":     func(b *storage.Batch) { b.Set(key.SegmentShard(1, 0, 1, id(0)), encodeRuns([]stream.Position{9})) },
 	} {

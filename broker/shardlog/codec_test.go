@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/runnel-io/runnel/broker/internal/runindex"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -74,10 +76,10 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 }
 
 func sampleRows() map[string][]byte {
-	sh := shardRow{ShardState: ShardState{ShardLife: ShardLife{
+	sh := shardstate.Row{ShardState: ShardState{ShardLife: ShardLife{
 		ShardSpec: ShardSpec{ID: stream.ShardID{Stream: 7, Index: 1}, CreatedSec: 5, ArrivalFloorMs: 6, RetentionHours: 24, Sealing: Sealing{Key: 12}},
 		Phase:     Closed, FloorMs: 1, OpenedMs: 2, ClosedMs: 3, MetaIndex: 4, FirstPosition: 5, EndPosition: 7,
-	}, ShardTally: ShardTally{LastPosition: 6, LastArrivalMs: 8, Records: 9, Bytes: 10}}, last: SegmentID{Class: 2, Segment: 11}}
+	}, ShardTally: ShardTally{LastPosition: 6, LastArrivalMs: 8, Records: 9, Bytes: 10}}, Last: SegmentID{Class: 2, Segment: 11}}
 	group := groupState{next: 1, timeMs: 2, segmentBytes: 3, hash: 0x0102030405060708, entries: 4, current: [classes]uint64{5, 6, 7}, livedMs: 8}
 	waiting := group
 	waiting.current[ClassRead] = 9
@@ -85,12 +87,12 @@ func sampleRows() map[string][]byte {
 	drains.Sealing.Ended, drains.UntilRead = true, true
 	seg := SegmentInfo{FirstPosition: 1, LastPosition: 2, FirstArrivalMs: 3, LastArrivalMs: 4, Bytes: 5, Blocks: 6}
 	return map[string][]byte{
-		"group": group.encode(), "shard": sh.encode(), "segment": seg.encode(),
-		"group that waits for readers": waiting.encode(), "shard that waits for readers": drains.encode(),
-		"shard-segment": run{segment: SegmentID{Class: 2, Segment: 11}, firstArrivalMs: 12, before: 300}.encode(),
-		"indexed run":   run{first: 1, segment: SegmentID{Class: 7, Segment: 1}, packs: []inPack{{1, 2, 2, 0, 50}, {9, 3, 3, 60, 44}}}.encode(),
+		"group": group.encode(), "shard": sh.Encode(), "segment": runindex.EncodeSegment(seg),
+		"group that waits for readers": waiting.encode(), "shard that waits for readers": drains.Encode(),
+		"shard-segment": run{Segment: SegmentID{Class: 2, Segment: 11}, FirstArrivalMs: 12, Before: 300}.Encode(),
+		"indexed run":   run{First: 1, Segment: SegmentID{Class: 7, Segment: 1}, Packs: []inPack{{1, 2, 2, 0, 50}, {9, 3, 3, 60, 44}}}.Encode(),
 		"segment-shard": encodeRuns([]stream.Position{1, 300}),
-		"moves":         encodeMoves(nil, 300, 2, []*shard{{ShardLife: sh.ShardLife, last: sh.last, ShardTally: sh.ShardTally}}),
+		"moves":         encodeMoves(nil, 300, 2, []*shard{{ShardLife: sh.ShardLife, last: sh.Last, ShardTally: sh.ShardTally}}),
 	}
 }
 
@@ -156,18 +158,18 @@ func FuzzRows(f *testing.F) {
 				t.Fatalf("group: %+v, %v", again, err)
 			}
 		}
-		if s, err := decodeShard(b); err == nil {
-			if again, err := decodeShard(s.encode()); err != nil || again != s {
+		if s, err := shardstate.DecodeRow(b); err == nil {
+			if again, err := shardstate.DecodeRow(s.Encode()); err != nil || !reflect.DeepEqual(again, s) {
 				t.Fatalf("shard: %+v, %v", again, err)
 			}
 		}
-		if s, err := decodeSegment(SegmentID{}, b); err == nil {
-			if again, err := decodeSegment(SegmentID{}, s.encode()); err != nil || again != s {
+		if s, err := runindex.DecodeSegment(SegmentID{}, b); err == nil {
+			if again, err := runindex.DecodeSegment(SegmentID{}, runindex.EncodeSegment(s)); err != nil || again != s {
 				t.Fatalf("segment: %+v, %v", again, err)
 			}
 		}
-		if x, err := decodeRun(1, b); err == nil {
-			if again, err := decodeRun(1, x.encode()); err != nil || !reflect.DeepEqual(again, x) {
+		if x, err := runindex.DecodeRun(1, b); err == nil {
+			if again, err := runindex.DecodeRun(1, x.Encode()); err != nil || !reflect.DeepEqual(again, x) {
 				t.Fatalf("run: %+v, %v", again, err)
 			}
 		}

@@ -3,6 +3,8 @@ package shardlog
 import (
 	"fmt"
 
+	"github.com/runnel-io/runnel/broker/internal/handover"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -25,6 +27,9 @@ const (
 	kindSetSealing   kind = 11
 	kindTier         kind = 12
 	kindExpire       kind = 13
+	kindFence        kind = 14
+	kindAdopt        kind = 15
+	kindRetire       kind = 16
 )
 
 func (Append) kind() kind       { return kindAppend }
@@ -63,7 +68,7 @@ func Decode(b []byte) (Stamp, Command, error) {
 	if c == nil {
 		return Stamp{}, nil, fmt.Errorf("command kind %d is unknown", k)
 	}
-	if err := r.end("command"); err != nil {
+	if err := r.End("command"); err != nil {
 		return Stamp{}, nil, err
 	}
 	return at, c, nil
@@ -84,7 +89,7 @@ func decodeBody(r *reader, k kind) Command {
 	case kindDelete:
 		return DeleteShards{Shards: r.shards()}
 	case kindPurge:
-		return Purge{Shard: r.shard(), Segments: r.Uint32(), Whole: r.lastFlag()}
+		return Purge{Shard: r.Shard(), Segments: r.Uint32(), Whole: r.lastFlag()}
 	case kindTrim:
 		return Trim{Segments: r.segments(), Crowded: r.lastFlag()}
 	case kindConfigure:
@@ -92,11 +97,17 @@ func decodeBody(r *reader, k kind) Command {
 	case kindRaise:
 		return Raise{To: stream.Position(r.Uint64())}
 	case kindTier:
-		return Tier{tierstate.ReadCommand(&r.Reader)}
+		return Tier{tierstate.ReadCommand(&r.Reader.Reader)}
 	case kindExpire:
 		return Expire{Stream: stream.StreamID(r.Uint64()), BeforeMs: r.Int64(), NowMs: r.Int64(), Segments: r.segments()}
+	case kindFence:
+		return FenceShards{list(r, 5, func() handover.Departure { return handover.ReadDeparture(r.Reader) })}
+	case kindAdopt:
+		return AdoptShards{list(r, 20, func() handover.Shard { return handover.ReadShard(r.Reader) })}
+	case kindRetire:
+		return RetireSpans{list(r, 3, func() handover.Retirement { return handover.ReadRetirement(r.Reader) })}
 	case kindSetSealing:
-		return SetSealing{Sealing: r.sealing(), Shards: r.shards()}
+		return SetSealing{Sealing: shardstate.ReadSealing(r.Reader), Shards: r.shards()}
 	}
 	return decodeConsumers(r, k)
 }
@@ -104,7 +115,7 @@ func decodeBody(r *reader, k kind) Command {
 func (c Prepare) encode(dst []byte) []byte {
 	dst = putUint(dst, len(c.Shards))
 	for _, s := range c.Shards {
-		dst = putSpec(dst, s)
+		dst = shardstate.PutSpec(dst, s)
 	}
 	return dst
 }
@@ -112,47 +123,9 @@ func (c Prepare) encode(dst []byte) []byte {
 func decodePrepare(r *reader) Command {
 	c := Prepare{Shards: make([]ShardSpec, r.Count(7))}
 	for i := range c.Shards {
-		c.Shards[i] = r.spec()
+		c.Shards[i] = shardstate.ReadSpec(r.Reader)
 	}
 	return c
-}
-
-func putSpec(dst []byte, s ShardSpec) []byte {
-	dst = putShard(dst, s.ID)
-	dst = putUint(dst, s.CreatedSec)
-	dst = putUint(dst, s.ArrivalFloorMs)
-	dst = putSealing(putUint(dst, s.RetentionHours), s.Sealing)
-	if s.UntilRead {
-		dst[len(dst)-1] |= untilRead
-	}
-	return dst
-}
-
-// untilRead is the bit of it in the last byte of a shard's sealing.
-const untilRead = 2
-
-func (r *reader) spec() ShardSpec {
-	s := ShardSpec{ID: r.shard(), CreatedSec: r.Int64(), ArrivalFloorMs: r.Int64(), RetentionHours: r.Uint32(), Sealing: Sealing{Key: r.Uint32()}}
-	flags := r.Byte()
-	s.Sealing.Ended, s.UntilRead = flags&1 != 0, flags&untilRead != 0
-	r.Require(flags <= 1|untilRead)
-	return s
-}
-
-func putSealing(dst []byte, s Sealing) []byte {
-	ended := byte(0)
-	if s.Ended {
-		ended = 1
-	}
-	return append(putUint(dst, s.Key), ended)
-}
-
-func (r *reader) sealing() Sealing {
-	s := Sealing{Key: r.Uint32()}
-	ended := r.Byte()
-	s.Ended = ended == 1
-	r.Require(ended <= 1)
-	return s
 }
 
 func (c OpenShards) encode(dst []byte) []byte {
@@ -166,7 +139,7 @@ func (c OpenShards) encode(dst []byte) []byte {
 func decodeOpen(r *reader) Command {
 	c := OpenShards{Shards: make([]Opening, r.Count(3))}
 	for i := range c.Shards {
-		c.Shards[i] = Opening{ID: r.shard(), ArrivalFloorMs: r.Int64()}
+		c.Shards[i] = Opening{ID: r.Shard(), ArrivalFloorMs: r.Int64()}
 	}
 	return c
 }
@@ -182,7 +155,7 @@ func (c SetRetention) encode(dst []byte) []byte {
 func (c DeleteShards) encode(dst []byte) []byte { return putShards(dst, c.Shards) }
 
 func (c SetSealing) encode(dst []byte) []byte {
-	return putShards(putSealing(dst, c.Sealing), c.Shards)
+	return putShards(shardstate.PutSealing(dst, c.Sealing), c.Shards)
 }
 
 func (c Purge) encode(dst []byte) []byte {
@@ -239,7 +212,7 @@ func putShards(dst []byte, ids []stream.ShardID) []byte {
 func (r *reader) shards() []stream.ShardID {
 	ids := make([]stream.ShardID, r.Count(2))
 	for i := range ids {
-		ids[i] = r.shard()
+		ids[i] = r.Shard()
 	}
 	return ids
 }

@@ -217,7 +217,7 @@ func (m *Machine) mayBeSaved(s *shard, p *Checkpoint, member string, save Save) 
 		return stream.Errorf(stream.CodeInvalidArgument, "position %d is beyond the last position assigned in %s", save.Next, name)
 	case save.Finished && s.Phase != Closed:
 		return stream.Errorf(stream.CodeInvalidArgument, "cannot mark %s as finished: the shard is still open", name)
-	case save.Finished && save.Next <= s.EndPosition && s.LastArrivalMs >= s.HorizonMs(m.state.timeMs):
+	case save.Finished && save.Next <= s.EndPosition && s.state().Total().LastArrivalMs >= s.HorizonMs(m.state.timeMs):
 		return stream.Errorf(stream.CodeInvalidArgument, "cannot mark %s as finished: records from position %d to %d are unprocessed", name, save.Next, s.EndPosition)
 	}
 	return nil
@@ -230,7 +230,7 @@ func (c MoveCheckpoints) apply(m *Machine, b *storage.Batch) (Answer, error) {
 			if late := c.Fence.refuses(p); late != nil {
 				return late, nil
 			}
-			p.Next = min(to.Next, s.LastPosition+1)
+			p.Next = min(to.Next, s.state().Total().LastPosition+1)
 			p.Finished = s.Phase == Closed && p.Next > s.EndPosition
 			p.Note, p.SavedMs = nil, m.state.timeMs
 			p.Epoch, err = m.takeNumber(b)
@@ -241,7 +241,12 @@ func (c MoveCheckpoints) apply(m *Machine, b *storage.Batch) (Answer, error) {
 
 func (c DropCheckpoints) apply(m *Machine, b *storage.Batch) (a Answer, _ error) {
 	for _, index := range c.Shards {
-		k := key.Checkpoint(m.group, stream.ShardID{Stream: c.Of.Stream, Index: index}, c.Of.Name)
+		id := stream.ShardID{Stream: c.Of.Stream, Index: index}
+		if s := m.shards[id]; s != nil && s.Phase == Moved {
+			a.Checkpoints = append(a.Checkpoints, CheckpointAnswer{Checkpoint{Shard: index}, Moving(id)})
+			continue
+		}
+		k := key.Checkpoint(m.group, id, c.Of.Name)
 		p, err := m.checkpointAt(k, index)
 		if err != nil {
 			return Answer{}, fmt.Errorf("checkpoint of %s in %s: %w", c.Of.Name, stream.ShardName(index), err)
@@ -278,6 +283,10 @@ func (m *Machine) eachCheckpoint(b *storage.Batch, of ConsumerGroup, n int, f fu
 		s, _ := m.known(stream.ShardID{Stream: of.Stream, Index: index})
 		if s == nil {
 			to.Refused = stream.Errorf(stream.CodeNotFound, "%s no longer exists", stream.ShardName(index))
+			continue
+		}
+		if s.Phase == Moved {
+			to.Refused = Moving(s.ID)
 			continue
 		}
 		if err := m.changeCheckpoint(b, of, s, to, change); err != nil {

@@ -53,11 +53,11 @@ func decodeConsumers(r *reader, k kind) Command {
 		return LeaseShards{Of: r.consumerGroup(), Owner: r.owner(), Shards: list(r, 2, r.expectedLease)}
 	case kindSaveCheckpoints:
 		return SaveCheckpoints{Of: r.consumerGroup(), Member: r.Text(), Saves: list(r, 5, func() Save {
-			return Save{ExpectedLease: r.expectedLease(), Next: r.position(), Finished: r.bool(), Note: r.Bytes()}
+			return Save{ExpectedLease: r.expectedLease(), Next: r.Position(), Finished: r.bool(), Note: r.Bytes()}
 		})}
 	case kindMoveCheckpoints, kindFencedMove:
 		return MoveCheckpoints{Of: r.consumerGroup(), Fence: r.fence(k == kindFencedMove), To: list(r, 2, func() Place {
-			return Place{Shard: r.Uint32(), Next: r.position()}
+			return Place{Shard: r.Uint32(), Next: r.Position()}
 		})}
 	case kindDropCheckpoints, kindFencedDrop:
 		return DropCheckpoints{Of: r.consumerGroup(), Fence: r.fence(k == kindFencedDrop), Shards: list(r, 1, r.Uint32)}
@@ -98,11 +98,11 @@ func (g GroupRecord) encode() []byte {
 
 func decodeGroupRecord(b []byte) (GroupRecord, error) {
 	r := newReader(b)
-	if err := r.version("consumer group row"); err != nil {
+	if err := r.Version("consumer group row"); err != nil {
 		return GroupRecord{}, err
 	}
 	g := GroupRecord{CreatedMs: r.Int64(), Generation: r.Uint64()}
-	return g, r.end("consumer group row")
+	return g, r.End("consumer group row")
 }
 
 func (p Checkpoint) encode() []byte {
@@ -114,24 +114,24 @@ func (p Checkpoint) encode() []byte {
 
 func decodeCheckpoint(index uint32, b []byte) (Checkpoint, error) {
 	r := newReader(b)
-	if err := r.version("checkpoint row"); err != nil {
+	if err := r.Version("checkpoint row"); err != nil {
 		return Checkpoint{}, err
 	}
 	p := Checkpoint{
-		Shard: index, Epoch: r.Uint64(), Owner: r.owner(), Next: r.position(), Finished: r.bool(), SavedMs: r.Int64(), Note: r.Bytes(),
+		Shard: index, Epoch: r.Uint64(), Owner: r.owner(), Next: r.Position(), Finished: r.bool(), SavedMs: r.Int64(), Note: r.Bytes(),
 	}
-	return p, r.end("checkpoint row")
+	return p, r.End("checkpoint row")
 }
 
 func encodeNumbers(last uint64) []byte { return putUint([]byte{rowVersion}, last) }
 
 func decodeNumbers(b []byte) (last uint64, err error) {
 	r := newReader(b)
-	if err := r.version("numbers row"); err != nil {
+	if err := r.Version("numbers row"); err != nil {
 		return 0, err
 	}
 	last = r.Uint64()
-	return last, r.end("numbers row")
+	return last, r.End("numbers row")
 }
 
 func putConsumerGroup(dst []byte, g ConsumerGroup) []byte {

@@ -122,7 +122,7 @@ func (m *Machine) lag(ctx context.Context, id stream.ShardID, next stream.Positi
 		return lag, nil
 	}
 	if rest := between(open.packs, after-1, s.LastPosition); len(rest) > 0 && after > open.first {
-		lag.Records += uint64(rest[len(rest)-1].records - rest[0].records)
+		lag.Records += uint64(rest[len(rest)-1].Records - rest[0].Records)
 		return lag, nil
 	}
 	before, err := m.recordsBefore(id, first, s.LastPosition)
@@ -149,8 +149,8 @@ func (m *Machine) recordsBefore(id stream.ShardID, p, last stream.Position) (uin
 		return 0, err
 	}
 	x := runs.current
-	if i := firstFrom(x.packs, p); isIndexed(x.segment.Class) && p >= x.first && i < len(x.packs) {
-		return x.before + uint64(x.packs[i].records) - uint64(locate(x.packs, i).Last-p+1), nil
+	if i := firstFrom(x.Packs, p); isIndexed(x.Segment.Class) && p >= x.First && i < len(x.Packs) {
+		return x.Before + uint64(x.Packs[i].Records) - uint64(locate(x.Packs, i).Last-p+1), nil
 	}
-	return x.before, nil
+	return x.Before, nil
 }

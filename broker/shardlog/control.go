@@ -62,10 +62,13 @@ func (m *Machine) closeShards(c CloseShards) Answer {
 		if s == nil {
 			return answer
 		}
+		if s.Phase == Moved {
+			return ShardAnswer{Err: Moving(id)}
+		}
 		if s.Phase != Closed {
 			s.Phase = Closed
 			s.ClosedMs = max(m.state.timeMs, s.ArrivalFloorMs)
-			s.EndPosition = s.LastPosition
+			s.EndPosition = s.state().Total().LastPosition
 			s.MetaIndex = c.MetaIndex
 			m.touch(s)
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -30,6 +31,15 @@ func errUnknownShard(id stream.ShardID) error {
 // ErrNotOpen is the cause when a shard takes no records yet: it will soon.
 var ErrNotOpen = errors.New("prepared, not open")
 
+// ErrMoved is the cause when records reach a group that their shard has left.
+var ErrMoved = errors.New("it has left this group")
+
+// Moving returns the retryable error for a call that has reached a group which the shard has left. It
+// has no cause, so that it can be part of a response to another node.
+func Moving(id stream.ShardID) *stream.Error {
+	return stream.Errorf(stream.CodeUnavailable, "shard %s is moving to another group", id.Name())
+}
+
 // ErrNotSealed is the cause when records come plain, or sealed with too old a data key:
 // whoever sent them has not heard of the one in use.
 var ErrNotSealed = errors.New("not encrypted with the current data key")
@@ -45,6 +55,11 @@ func errNotTaken(s *ShardLife, keyNumber uint32) error {
 		return nil
 	case Prepared:
 		return stream.Wrap(stream.CodeUnavailable, ErrNotOpen, "shard "+s.ID.Name()+" is not open yet")
+	case Moved:
+		if planted.On(planted.MoveNoFence) {
+			return nil
+		}
+		return stream.Wrap(stream.CodeUnavailable, ErrMoved, "shard "+s.ID.Name()+" is moving")
 	case Closed:
 		return &ClosedError{Shard: s.ID, MetaIndex: s.MetaIndex}
 	}

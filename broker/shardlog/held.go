@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -48,7 +49,7 @@ func (h *Held) Segments(after SegmentID, limit int) ([]SegmentInfo, error) {
 		if err != nil {
 			return err
 		}
-		info, err := decodeSegment(SegmentID{class, number}, v)
+		info, err := runindex.DecodeSegment(SegmentID{Class: class, Segment: number}, v)
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -15,24 +16,24 @@ func (r *replica) checkLocations() {
 	lo, hi := key.AllShardSegmentBounds(1)
 	err := scan(r.store, lo, hi, func(k, v []byte) error {
 		_, shard, first, _ := key.ParseShardSegment(k)
-		x, err := decodeRun(first, v)
-		if err != nil || !isIndexed(x.segment.Class) || r.m.shards[shard].Phase == Deleting {
+		x, err := runindex.DecodeRun(first, v)
+		if err != nil || !isIndexed(x.Segment.Class) || r.m.shards[shard].Phase == Deleting {
 			return err
 		}
-		if x.packs == nil {
-			x.packs = r.m.shards[shard].packs
+		if x.Packs == nil {
+			x.Packs = r.m.shards[shard].packs
 		}
-		if len(x.packs) == 0 || blockFirst(x.packs, 0) != first {
-			return fmt.Errorf("the run of %v at %d lists %v", shard, first, x.packs)
+		if len(x.Packs) == 0 || runindex.BlockFirst(x.Packs, 0) != first {
+			return fmt.Errorf("the run of %v at %d lists %v", shard, first, x.Packs)
 		}
-		for i, at := range x.packs {
-			k := key.BlockKey{Group: 1, Class: x.segment.Class, Segment: x.segment.Segment, Shard: key.Packs(shard.Stream), First: at.at}
+		for i, at := range x.Packs {
+			k := key.BlockKey{Group: 1, Class: x.Segment.Class, Segment: x.Segment.Segment, Shard: key.Packs(shard.Stream), First: at.At}
 			value, _, _ := get(r.store, k.Append(nil))
-			if int(at.offset+at.size) > len(value) {
+			if int(at.Offset+at.Size) > len(value) {
 				return fmt.Errorf("%+v of %v is outside its pack of %d bytes", at, shard, len(value))
 			}
-			b, err := stream.ParseStoredBlock(value[at.offset:][:at.size])
-			if err != nil || b.Header().First != blockFirst(x.packs, i) || b.Last()+1 != at.at+stream.Position(at.end) {
+			b, err := stream.ParseStoredBlock(value[at.Offset:][:at.Size])
+			if err != nil || b.Header().First != runindex.BlockFirst(x.Packs, i) || b.Last()+1 != at.At+stream.Position(at.End) {
 				return fmt.Errorf("%+v of %v points at %+v: %w", at, shard, b.Header(), err)
 			}
 		}
@@ -94,7 +95,7 @@ func TestUnreadStreamPinsOnlyItsOwnPacks(t *testing.T) {
 	stuck := untilReadSpec(0)
 	stuck.ID.Stream = 8
 	r.opened(at, untilReadSpec(0), untilReadSpec(1), stuck)
-	segment := SegmentID{Indexed(ClassRead), 1}
+	segment := SegmentID{Class: Indexed(ClassRead), Segment: 1}
 	r.do(at, Append{}, packIn(segment.Class, r.m, at.Ms, texts("a", 1), id(0), id(1)))
 	r.put(at, stuck.ID, texts("b", 1))
 	r.do(at, Configure{SegmentBytes: 1})
@@ -127,7 +128,7 @@ func TestMalformedIndexedRuns(t *testing.T) {
 		"trailing bytes":                 "01" + "0001023035" + "00",
 	} {
 		row, _ := hex.DecodeString("0107020901" + list)
-		if x, err := decodeRun(7, row); err == nil {
+		if x, err := runindex.DecodeRun(7, row); err == nil {
 			t.Errorf("%s is accepted as %+v", name, x)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"hash/crc64"
 
 	"github.com/runnel-io/runnel/broker/internal/replay"
+	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -34,36 +35,36 @@ func RunStarts(value []byte) ([]stream.Position, error) { return decodeRuns(valu
 // Run reads the shard-segment row of a shard and a position.
 func (m *Machine) Run(id stream.ShardID, first stream.Position, value []byte) (Run, error) {
 	x, err := m.listedRun(id, first, value)
-	return x.exported(), err
+	return exportRun(x), err
 }
 
 // Locations is like Run, but returns where the run's blocks lie in their packs, and when the first
 // arrived. Before format version 5 only the packs are known.
 func (m *Machine) Locations(id stream.ShardID, first stream.Position, value []byte) (all []replay.Location, arrivalMs int64, err error) {
 	x, err := m.listedRun(id, first, value)
-	for i := range x.packs {
-		all = append(all, locate(x.packs, i))
+	for i := range x.Packs {
+		all = append(all, locate(x.Packs, i))
 	}
-	return all, x.firstArrivalMs, err
+	return all, x.FirstArrivalMs, err
 }
 
 func (m *Machine) listedRun(id stream.ShardID, first stream.Position, value []byte) (run, error) {
-	x, err := decodeRun(first, value)
-	if err != nil || !isPacked(x.segment.Class) || x.packs != nil {
+	x, err := runindex.DecodeRun(first, value)
+	if err != nil || !isPacked(x.Segment.Class) || x.Packs != nil {
 		return x, err
 	}
 	if _, open, gone := m.readable(id); gone == nil { // otherwise the shard has been deleted
-		x.packs, err = openPacks(x, open)
+		x.Packs, err = openPacks(x, open)
 	}
 	return x, err
 }
 
-func (x run) exported() Run {
-	r := Run{First: x.first, Segment: x.segment}
-	for i, b := range x.packs {
-		r.Packs = append(r.Packs, b.at)
-		if isIndexed(x.segment.Class) {
-			r.Locations += LocationSum(blockFirst(x.packs, i), b.at+stream.Position(b.end)-1, b.offset, b.size)
+func exportRun(x run) Run {
+	r := Run{First: x.First, Segment: x.Segment}
+	for i, b := range x.Packs {
+		r.Packs = append(r.Packs, b.At)
+		if isIndexed(x.Segment.Class) {
+			r.Locations += LocationSum(runindex.BlockFirst(x.Packs, i), b.At+stream.Position(b.End)-1, b.Offset, b.Size)
 		}
 	}
 	return r

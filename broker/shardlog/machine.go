@@ -12,6 +12,8 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/dedup"
 	"github.com/runnel-io/runnel/broker/internal/replay"
 	"github.com/runnel-io/runnel/broker/internal/reread"
+	"github.com/runnel-io/runnel/broker/internal/runindex"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/domain/tier"
 	"github.com/runnel-io/runnel/internal/lib/planted"
@@ -170,7 +172,7 @@ func (m *Machine) restoreShard(k, v []byte) error {
 	if err != nil {
 		return err
 	}
-	row, err := decodeShard(v)
+	row, err := shardstate.DecodeRow(v)
 	if err != nil {
 		return err
 	}
@@ -203,7 +205,7 @@ func (m *Machine) restoreSegment(k, v []byte) error {
 	if err != nil {
 		return err
 	}
-	info, err := decodeSegment(SegmentID{Class: class, Segment: number}, v)
+	info, err := runindex.DecodeSegment(SegmentID{Class: class, Segment: number}, v)
 	if err != nil {
 		return err
 	}

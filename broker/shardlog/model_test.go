@@ -7,10 +7,12 @@ import (
 	"slices"
 	"testing"
 
+	"pgregory.net/rapid"
+
+	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
-	"pgregory.net/rapid"
 )
 
 // model is what a data group means, in the simplest words: shards with their
@@ -85,10 +87,10 @@ func (m *model) checkRows(t *rapid.T, r *replica) {
 	}
 	_ = scan(r.store, []byte{0}, []byte{0xff}, func(k, v []byte) error {
 		if _, shard, first, err := key.ParseShardSegment(k); err == nil {
-			x, _ := decodeRun(first, v)
-			runs[fmt.Sprint(shard, first)] = x.segment
-			if !segments[x.segment] || m.shards[shard] == nil {
-				t.Fatalf("a run of %v at %d is left in %v", shard, first, x.segment)
+			x, _ := runindex.DecodeRun(first, v)
+			runs[fmt.Sprint(shard, first)] = x.Segment
+			if !segments[x.Segment] || m.shards[shard] == nil {
+				t.Fatalf("a run of %v at %d is left in %v", shard, first, x.Segment)
 			}
 		}
 		return nil
@@ -96,14 +98,14 @@ func (m *model) checkRows(t *rapid.T, r *replica) {
 	_ = scan(r.store, []byte{0}, []byte{0xff}, func(k, v []byte) error {
 		if _, class, number, shard, err := key.ParseSegmentShard(k); err == nil {
 			firsts, _ := decodeRuns(v)
-			pairs[fmt.Sprint(SegmentID{class, number}, shard)] = true
-			if shard == key.Packs(shard.Stream) && !held[SegmentID{class, number}] {
+			pairs[fmt.Sprint(SegmentID{Class: class, Segment: number}, shard)] = true
+			if shard == key.Packs(shard.Stream) && !held[SegmentID{Class: class, Segment: number}] {
 				t.Fatalf("the packs of segment %d of class %d are left without a shard", number, class)
 			}
-			held[SegmentID{class, number}] = true
+			held[SegmentID{Class: class, Segment: number}] = true
 			for _, first := range firsts {
 				x := fmt.Sprint(shard, first)
-				if runs[x] != (SegmentID{class, number}) {
+				if runs[x] != (SegmentID{Class: class, Segment: number}) {
 					t.Fatalf("segment %d of class %d names a run of %v at %d that is not there", number, class, shard, first)
 				}
 				delete(runs, x)
@@ -119,7 +121,7 @@ func (m *model) checkRows(t *rapid.T, r *replica) {
 		if err != nil {
 			return nil
 		}
-		if !pairs[fmt.Sprint(SegmentID{b.Class, b.Segment}, b.Shard)] {
+		if !pairs[fmt.Sprint(SegmentID{Class: b.Class, Segment: b.Segment}, b.Shard)] {
 			t.Fatalf("block %+v is left over", b)
 		}
 		if b.IsPack() {

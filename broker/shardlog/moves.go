@@ -88,7 +88,7 @@ func (m *Machine) restoreMoves(r storage.Reader) error {
 func (m *Machine) restoreMove(n uint64, v []byte) error {
 	const what = "moves row"
 	r := newReader(v)
-	if err := r.version(what); err != nil {
+	if err := r.Version(what); err != nil {
 		return err
 	}
 	if by := r.Uint64(); by != n {
@@ -100,7 +100,7 @@ func (m *Machine) restoreMove(n uint64, v []byte) error {
 	ms := r.Int64()
 	at := n % moveWindow
 	for range r.Count(7) {
-		id, last, records, bytes := r.shard(), r.position(), r.Uint64(), r.Uint64()
+		id, last, records, bytes := r.Shard(), r.Position(), r.Uint64(), r.Uint64()
 		segment := SegmentID{Class: r.Byte(), Segment: r.Uint64()}
 		s := m.shards[id]
 		if s == nil || s.FirstPosition == 0 { // purged since; perhaps prepared again
@@ -112,5 +112,5 @@ func (m *Machine) restoreMove(n uint64, v []byte) error {
 			s.LastPosition, s.LastArrivalMs, s.Records, s.Bytes, s.last = last, ms, records, bytes, segment
 		}
 	}
-	return r.end(what)
+	return r.End(what)
 }

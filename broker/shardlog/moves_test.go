@@ -4,19 +4,20 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // stored is what the row of a shard says.
-func (r *replica) stored(shard stream.ShardID) shardRow {
+func (r *replica) stored(shard stream.ShardID) shardstate.Row {
 	r.t.Helper()
 	v, ok, err := get(r.store, key.Shard(1, shard))
 	if err != nil || !ok {
 		r.t.Fatalf("row of %v: %v, %v", shard, ok, err)
 	}
-	row, err := decodeShard(v)
+	row, err := shardstate.DecodeRow(v)
 	if err != nil {
 		r.t.Fatalf("row of %v: %v", shard, err)
 	}
@@ -171,7 +172,7 @@ func TestDirectoriesOfVersion1(t *testing.T) {
 		b.Delete(movesKey(1, i))
 	}
 	for shard, s := range r.m.shards {
-		b.Set(key.Shard(1, shard), s.row().encode())
+		b.Set(key.Shard(1, shard), s.row().Encode())
 	}
 	group := r.m.state.encode()
 	group[0] = 1

@@ -37,8 +37,14 @@ const (
 // remembered.
 func (m *Machine) FindOnce(id stream.ShardID, o *stream.Once, records int) (at Stored, stored bool, err error) {
 	last, known, forgottenMs := m.producers.Find(dedup.ID{Shard: id, Producer: o.Producer})
+	s, _ := m.Shard(id)
+	if s.Move != nil {
+		// A row from an earlier stay says nothing about later batches.
+		known = known && (last.Order() >= s.Move.AdoptedAt || last.Holds(o.Epoch, o.Sequence))
+		forgottenMs = max(forgottenMs, s.Move.ForgottenMs)
+	}
 	switch {
-	case planted.On(planted.StoredTwice):
+	case s.Phase == Moved, planted.On(planted.StoredTwice): // only the shard's head knows
 		return at, false, nil
 	case !known && o.Age == 0:
 		return at, false, nil

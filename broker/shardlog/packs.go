@@ -21,7 +21,7 @@ import (
 // addBlock appends a block to the shard's open run.
 func (s *shard) addBlock(c *contents.Block) {
 	s.runRecords += c.Count
-	s.packs = append(s.packs, inPack{at: c.Pack, end: uint32(c.First-c.Pack) + c.Count, records: s.runRecords, offset: c.Offset, size: c.Size})
+	s.packs = append(s.packs, inPack{At: c.Pack, End: uint32(c.First-c.Pack) + c.Count, Records: s.runRecords, Offset: c.Offset, Size: c.Size})
 }
 
 // checkPack verifies a pack and leaves the outlines of its blocks in m.outlines.
@@ -112,7 +112,7 @@ func (m *Machine) closeRun(s *shard) {
 		return
 	}
 	s.hadPacks = len(s.packs)
-	m.putRun(s.ID, run{first: s.open.first, segment: s.last, firstArrivalMs: s.open.arrivalMs, before: s.open.before, packs: s.packs})
+	m.putRun(s.ID, run{First: s.open.first, Segment: s.last, FirstArrivalMs: s.open.arrivalMs, Before: s.open.before, Packs: s.packs})
 	s.dropRun()
 	m.touch(s)
 }

@@ -286,15 +286,15 @@ func TestPacksThatHaltTheGroup(t *testing.T) {
 
 // TestRowsOfPacks holds the bytes against docs/format/shardlog.md.
 func TestRowsOfPacks(t *testing.T) {
-	indexed := run{first: 7, segment: SegmentID{7, 2}, firstArrivalMs: 9, before: 1, packs: []inPack{{6, 3, 2, 48, 53}, {20, 1, 3, 0, 50}}}
+	indexed := run{First: 7, Segment: SegmentID{Class: 7, Segment: 2}, FirstArrivalMs: 9, Before: 1, Packs: []inPack{{6, 3, 2, 48, 53}, {20, 1, 3, 0, 50}}}
 	upgraded := groupState{next: 1, current: [classes]uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}, livedMs: 9}
-	closed := run{first: 7, segment: SegmentID{4, 2}, firstArrivalMs: 9, before: 1, packs: []inPack{{at: 6}, {at: 10}, {at: 20}}}
+	closed := run{First: 7, Segment: SegmentID{Class: 4, Segment: 2}, FirstArrivalMs: 9, Before: 1, Packs: []inPack{{At: 6}, {At: 10}, {At: 20}}}
 	group := groupState{next: 1, current: [classes]uint64{1, 2, 3, 4, 5, 6, 7}, livedMs: 9}
 	for want, got := range map[string][]byte{
-		"0104020901" + "0102040a":                              closed.encode(),
+		"0104020901" + "0102040a":                              closed.Encode(),
 		"04010000" + "0000000000000000" + "000102030904050607": group.encode(),
 
-		"0107020901" + "02" + "0001023035" + "0b00010032":                   indexed.encode(),
+		"0107020901" + "02" + "0001023035" + "0b00010032":                   indexed.Encode(),
 		"05010000" + "0000000000000000" + "000102030904050607" + "08090a0b": upgraded.encode(),
 	} {
 		if hex.EncodeToString(got) != want {

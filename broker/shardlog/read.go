@@ -185,15 +185,15 @@ func (m *Machine) readStore(ctx context.Context, id stream.ShardID, l limit) (bl
 
 // readRun adds the blocks of one run, which ends before position end.
 func (m *Machine) readRun(ctx context.Context, call *replay.Call, id stream.ShardID, x run, end stream.Position, l *limit, blocks []stream.Block) (_ []stream.Block, full bool, err error) {
-	if !isPacked(x.segment.Class) {
+	if !isPacked(x.Segment.Class) {
 		return m.readRows(id, x, end, l, blocks)
 	}
-	if x.packs == nil {
-		if x.packs, err = openPacks(x, l.open); err != nil {
+	if x.Packs == nil {
+		if x.Packs, err = openPacks(x, l.open); err != nil {
 			return nil, false, m.corrupt(fmt.Errorf("shard %s of stream %d: %w", id.Name(), id.Stream, err))
 		}
 	}
-	if isIndexed(x.segment.Class) {
+	if isIndexed(x.Segment.Class) {
 		return m.readIndexed(ctx, call, id, x, l, blocks)
 	}
 	return m.readPacked(id, x, l, blocks)
@@ -205,7 +205,7 @@ func interrupted(err error) error {
 
 // readRows is readRun for the layout before version 5 in which each block is a row.
 func (m *Machine) readRows(id stream.ShardID, x run, end stream.Position, l *limit, blocks []stream.Block) (_ []stream.Block, full bool, err error) {
-	k := key.BlockKey{Group: m.group, Class: x.segment.Class, Segment: x.segment.Segment, Shard: id, First: x.first}
+	k := key.BlockKey{Group: m.group, Class: x.Segment.Class, Segment: x.Segment.Segment, Shard: id, First: x.First}
 	lo := k.Append(nil)
 	k.First = end
 	hi := k.Append(nil)
@@ -265,7 +265,7 @@ func (c *cursor) at(p stream.Position) []byte {
 func (c *cursor) load() bool {
 	value, err := c.it.ValueAndErr()
 	if err != nil {
-		c.err = c.m.readError(c.key.Shard, run{segment: SegmentID{Class: c.key.Class, Segment: c.key.Segment}}, err)
+		c.err = c.m.readError(c.key.Shard, run{Segment: SegmentID{Class: c.key.Class, Segment: c.key.Segment}}, err)
 		return false
 	}
 	k, err := key.ParseBlock(c.it.Key())
@@ -312,7 +312,7 @@ func (m *Machine) readError(id stream.ShardID, x run, err error) error {
 	if err == nil {
 		return nil
 	}
-	err = fmt.Errorf("read shard %s of stream %d in %s: %w", id.Name(), id.Stream, x.segment, err)
+	err = fmt.Errorf("read shard %s of stream %d in %s: %w", id.Name(), id.Stream, x.Segment, err)
 	if errors.Is(err, storage.ErrCorrupt) {
 		return m.corrupt(err)
 	}

@@ -20,7 +20,7 @@ func testTrimOfWhatIsRead(t *testing.T, r *replica) {
 	trimmed := func(ms int64) (n int) {
 		t.Helper()
 		for segment := uint64(1); segment <= 3; segment++ {
-			_, before, err := r.m.Readers().Have(SegmentID{r.class(ClassRead), segment})
+			_, before, err := r.m.Readers().Have(SegmentID{Class: r.class(ClassRead), Segment: segment})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -23,9 +23,9 @@ func (m *Machine) readers(over *overlay) *Readers {
 // Readers tells of the checkpoints as they are.
 func (m *Machine) Readers() *Readers { return m.readers(nil) }
 
-// before is the position before which every consumer group that reads the shard has done all:
+// Before is the position before which every consumer group that reads the shard has done all:
 // 0 if nobody reads it.
-func (r *Readers) before(id stream.ShardID) (least stream.Position, err error) {
+func (r *Readers) Before(id stream.ShardID) (least stream.Position, err error) {
 	if p, known := r.done[id]; known {
 		return p, nil
 	}
@@ -56,7 +56,10 @@ func (r *Readers) have(s ShardState, seg SegmentInfo) (bool, error) {
 	if !s.UntilRead {
 		return false, nil
 	}
-	before, err := r.before(s.ID)
+	if s.Phase == Moved && min(s.LastArrivalMs, seg.LastArrivalMs) < s.FloorMs {
+		return true, nil // retired; the checkpoints here no longer advance
+	}
+	before, err := r.Before(s.ID)
 	return before > min(s.LastPosition, seg.LastPosition), err
 }
 

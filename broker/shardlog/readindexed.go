@@ -8,29 +8,30 @@ import (
 	"sort"
 
 	"github.com/runnel-io/runnel/broker/internal/replay"
+	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // readIndexed adds the blocks of a run that lists where each lies in its pack. full means that the
 // read ends here.
 func (m *Machine) readIndexed(ctx context.Context, call *replay.Call, id stream.ShardID, x run, l *limit, blocks []stream.Block) (_ []stream.Block, full bool, err error) {
-	i, end := firstFrom(x.packs, l.from), sort.Search(len(x.packs), func(i int) bool { return blockFirst(x.packs, i) > l.last })
+	i, end := firstFrom(x.Packs, l.from), sort.Search(len(x.Packs), func(i int) bool { return runindex.BlockFirst(x.Packs, i) > l.last })
 	if i >= end {
 		return blocks, false, nil
 	}
-	info, _ := m.Segment(x.segment)
-	r, err := call.Open(m.store, replay.Region{Group: m.group, Class: x.segment.Class, Segment: x.segment.Segment, Stream: id.Stream}, info.Bytes)
+	info, _ := m.Segment(x.Segment)
+	r, err := call.Open(m.store, replay.Region{Group: m.group, Class: x.Segment.Class, Segment: x.Segment.Segment, Stream: id.Stream}, info.Bytes)
 	if err != nil {
 		return nil, false, m.readError(id, x, err)
 	}
-	if x.firstArrivalMs < l.floorMs {
-		i, err = firstSince(r, x.packs, i, end, l.floorMs)
+	if x.FirstArrivalMs < l.floorMs {
+		i, err = firstSince(r, x.Packs, i, end, l.floorMs)
 	}
 	if l.lookup {
 		l.records = 1 // the list has all else that a lookup needs
 	}
 	for i < end && !full && err == nil {
-		wanted, had := l.wanted(x.packs, i, end), len(blocks)
+		wanted, had := l.wanted(x.Packs, i, end), len(blocks)
 		blocks, err = m.appendBlocks(ctx, r, id, wanted, blocks)
 		short := len(blocks)-had < len(wanted)
 		for n := had; n < len(blocks); n++ {
@@ -72,17 +73,17 @@ func (m *Machine) appendBlocks(ctx context.Context, r *replay.Reader, id stream.
 // checkRemoved returns nil if a pack is missing because its run was removed during the read. A pack
 // is deleted with the rows that name its shards, or after them.
 func (m *Machine) checkRemoved(id stream.ShardID, x run, missing error) error {
-	named, err := HasShard(m.store, m.group, x.segment, id)
+	named, err := HasShard(m.store, m.group, x.Segment, id)
 	if err != nil || !named {
 		return m.readError(id, x, err)
 	}
-	return m.corrupt(fmt.Errorf("shard %s of stream %d in %s of group %d: %w", id.Name(), id.Stream, x.segment, m.group, missing))
+	return m.corrupt(fmt.Errorf("shard %s of stream %d in %s of group %d: %w", id.Name(), id.Stream, x.Segment, m.group, missing))
 }
 
 // firstFrom returns the index of the first block with a record at or after p. The run must be open or
 // indexed.
 func firstFrom(packs []inPack, p stream.Position) int {
-	return sort.Search(len(packs), func(i int) bool { return packs[i].at+stream.Position(packs[i].end) > p })
+	return sort.Search(len(packs), func(i int) bool { return packs[i].At+stream.Position(packs[i].End) > p })
 }
 
 // firstSince returns the index of the first block in [i, end) that arrived at or after ms, or end.
@@ -103,13 +104,13 @@ func firstSince(r *replay.Reader, packs []inPack, i, end int, ms int64) (int, er
 
 func locate(packs []inPack, i int) replay.Location {
 	b := packs[i]
-	return replay.Location{Pack: b.at, First: blockFirst(packs, i), Last: b.at + stream.Position(b.end) - 1, Offset: b.offset, Size: b.size}
+	return replay.Location{Pack: b.At, First: runindex.BlockFirst(packs, i), Last: b.At + stream.Position(b.End) - 1, Offset: b.Offset, Size: b.Size}
 }
 
 // wanted returns the first blocks of [i, end) that the read has room for, and at least one. The list
 // has only stored sizes, so this is an estimate, and the read may have room for fewer or more.
 func (l *limit) wanted(packs []inPack, i, end int) []replay.Location {
-	all := make([]replay.Location, 0, max(1, min(end-i, l.records, l.bytes/int(packs[i].size)+1)))
+	all := make([]replay.Location, 0, max(1, min(end-i, l.records, l.bytes/int(packs[i].Size)+1)))
 	for records, bytes := l.records, l.bytes; i < end && (len(all) == 0 || records > 0 && bytes > 0); i++ {
 		at := locate(packs, i)
 		all = append(all, at)

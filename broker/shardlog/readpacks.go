@@ -30,7 +30,7 @@ var (
 // readTail reads from the shard's open run what the tail cache has: nothing if that does not
 // reach back far enough.
 func (m *Machine) readTail(id stream.ShardID, l limit) ([]stream.Block, error) {
-	r := packReader{m: m, shard: id, run: run{packs: l.open.packs}}
+	r := packReader{m: m, shard: id, run: run{Packs: l.open.packs}}
 	blocks, _, err := r.read(&l, nil)
 	if errors.Is(err, errNotCached) {
 		return nil, nil
@@ -54,15 +54,15 @@ func (m *Machine) readPacked(id stream.ShardID, x run, l *limit, blocks []stream
 // openPacks returns the blocks of a run whose row lists none. It is open, so it was the shard's
 // last when open was published.
 func openPacks(x run, open openRun) ([]inPack, error) {
-	if open.first != x.first {
-		return nil, fmt.Errorf("the run at position %d in %s lists no packs", x.first, x.segment)
+	if open.first != x.First {
+		return nil, fmt.Errorf("the run at position %d in %s lists no packs", x.First, x.Segment)
 	}
 	return open.packs, nil
 }
 
 func (r *packReader) read(l *limit, blocks []stream.Block) (_ []stream.Block, full bool, err error) {
-	for packs := between(r.run.packs, l.from, l.last); len(packs) > 0; {
-		block, err := r.load(packs[0].at)
+	for packs := between(r.run.Packs, l.from, l.last); len(packs) > 0; {
+		block, err := r.load(packs[0].At)
 		if err != nil {
 			return blocks, false, err
 		}
@@ -85,9 +85,9 @@ func (r *packReader) read(l *limit, blocks []stream.Block) (_ []stream.Block, fu
 
 // between are the blocks that may hold records from one position to another.
 func between(packs []inPack, from, last stream.Position) []inPack {
-	packs = packs[:sort.Search(len(packs), func(i int) bool { return packs[i].at > last })]
-	i := sort.Search(len(packs), func(i int) bool { return packs[i].at > from })
-	if i > 0 && (packs[i-1].end == 0 || from < packs[i-1].at+stream.Position(packs[i-1].end)) {
+	packs = packs[:sort.Search(len(packs), func(i int) bool { return packs[i].At > last })]
+	i := sort.Search(len(packs), func(i int) bool { return packs[i].At > from })
+	if i > 0 && (packs[i-1].End == 0 || from < packs[i-1].At+stream.Position(packs[i-1].End)) {
 		i--
 	}
 	return packs[i:]
@@ -100,7 +100,7 @@ func (r *packReader) skipTo(packs []inPack, ms int64) (_ []inPack, err error) {
 			return true
 		}
 		var block stream.Block
-		block, err = r.load(packs[i].at)
+		block, err = r.load(packs[i].At)
 		return block.Header().ArrivedMs >= ms
 	})
 	return packs[i:], err
@@ -128,7 +128,7 @@ func (r *packReader) load(first stream.Position) (block stream.Block, err error)
 
 // seek finds the pack that begins at a position in the store. It is good until the next call.
 func (r *packReader) seek(p stream.Position) (value []byte, err error) {
-	in := r.run.segment
+	in := r.run.Segment
 	k := key.BlockKey{Group: r.m.group, Class: in.Class, Segment: in.Segment, Shard: key.Packs(r.shard.Stream), First: p}
 	if r.it == nil {
 		if r.it, err = r.m.store.NewIter(key.BlockBounds(k.Group, k.Class, k.Segment, k.Shard)); err != nil {

@@ -66,7 +66,7 @@ func (m *Machine) nearTail(open openRun, from stream.Position) bool {
 		if len(left) <= fewBlocks {
 			return true
 		}
-		from = left[0].at // a quiet shard's next record may be far behind its previous one
+		from = left[0].At // a quiet shard's next record may be far behind its previous one
 	}
 	return uint64(from) >= m.recent.from.Load()
 }

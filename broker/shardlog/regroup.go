@@ -4,7 +4,9 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/broker/internal/segmentscan"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -56,7 +58,7 @@ func (r *regrouper) copyShard(k, v []byte) (err error) {
 	if err != nil || !ok {
 		return err
 	}
-	if row, err := decodeShard(v); err != nil || row.Phase == Deleting {
+	if row, err := shardstate.DecodeRow(v); err != nil || row.Phase == Deleting {
 		return err
 	}
 	firsts = append(firsts, stream.MaxPosition)
@@ -71,22 +73,22 @@ func (r *regrouper) copyRun(first, end stream.Position) error {
 	if err != nil {
 		return err
 	}
-	x, err := decodeRun(first, v)
-	if err == nil && (x.segment != SegmentID{r.Class, r.Segment} || isPacked(r.Class) && x.packs == nil) {
+	x, err := runindex.DecodeRun(first, v)
+	if err == nil && (x.Segment != SegmentID{Class: r.Class, Segment: r.Segment} || isPacked(r.Class) && x.Packs == nil) {
 		err = errors.New("its run is open or belongs to another segment")
 	}
 	if err != nil {
 		return r.Corrupt(first, err)
 	}
-	r.Before = x.before
+	r.Before = x.Before
 	if !isPacked(r.Class) {
 		return r.Rows(first, end)
 	}
-	for i := 0; i < len(x.packs) && err == nil; i++ {
+	for i := 0; i < len(x.Packs) && err == nil; i++ {
 		if isIndexed(r.Class) {
-			err = r.Indexed(x.packs[i].at, blockFirst(x.packs, i), x.packs[i].offset, x.packs[i].size)
+			err = r.Indexed(x.Packs[i].At, runindex.BlockFirst(x.Packs, i), x.Packs[i].Offset, x.Packs[i].Size)
 		} else {
-			err = r.Packed(x.packs[i].at)
+			err = r.Packed(x.Packs[i].At)
 		}
 	}
 	return err

@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/internal/staterows"
 	"github.com/runnel-io/runnel/stream"
 )
 
-const rowVersion = 1
+const rowVersion = staterows.Version
 
 // groupState is the group's one row.
 type groupState struct {
@@ -80,7 +81,7 @@ func decodeGroup(b []byte) (groupState, error) {
 	if r.Failed() || v < rowVersion || v > indexedVersion {
 		return groupState{}, fmt.Errorf("group row: version %d is unknown", v)
 	}
-	g := groupState{next: r.position(), timeMs: r.Int64(), segmentBytes: r.Uint64(), hash: r.Fixed64(), entries: r.Uint64()}
+	g := groupState{next: r.Position(), timeMs: r.Int64(), segmentBytes: r.Uint64(), hash: r.Fixed64(), entries: r.Uint64()}
 	for i := range g.current[:ClassRead] {
 		g.current[i] = r.Uint64()
 	}
@@ -88,48 +89,5 @@ func decodeGroup(b []byte) (groupState, error) {
 	for i := range g.later(v) {
 		g.later(v)[i] = r.Uint64()
 	}
-	return g, r.end("group row")
-}
-
-func (r *reader) version(what string) error {
-	if v := r.Byte(); r.Failed() || v != rowVersion {
-		return fmt.Errorf("%s: version %d is unknown", what, v)
-	}
-	return nil
-}
-
-// shardRow is a shard's row: what is told of it and where its last block is.
-type shardRow struct {
-	ShardState
-	last SegmentID // that holds its last block, zero if it never had one
-}
-
-func (s shardRow) encode() []byte {
-	dst := append(make([]byte, 0, 112), rowVersion, byte(s.Phase))
-	dst = putSpec(dst, s.ShardSpec)
-	dst = putUint(dst, s.FloorMs)
-	dst = putUint(dst, s.OpenedMs)
-	dst = putUint(dst, s.ClosedMs)
-	dst = putUint(dst, s.MetaIndex)
-	dst = putUint(dst, uint64(s.FirstPosition))
-	dst = putUint(dst, uint64(s.LastPosition))
-	dst = putUint(dst, uint64(s.EndPosition))
-	dst = putUint(dst, s.LastArrivalMs)
-	dst = putUint(dst, s.Records)
-	dst = putUint(dst, s.Bytes)
-	return putUint(append(dst, s.last.Class), s.last.Segment)
-}
-
-func decodeShard(b []byte) (shardRow, error) {
-	r := newReader(b)
-	if err := r.version("shard row"); err != nil {
-		return shardRow{}, err
-	}
-	var s shardRow
-	s.Phase, s.ShardSpec, s.FloorMs, s.OpenedMs, s.ClosedMs, s.MetaIndex = Phase(r.Byte()), r.spec(), r.Int64(), r.Int64(), r.Int64(), r.Uint64()
-	s.FirstPosition, s.LastPosition, s.EndPosition = r.position(), r.position(), r.position()
-	s.LastArrivalMs, s.Records, s.Bytes = r.Int64(), r.Uint64(), r.Uint64()
-	s.last = SegmentID{Class: r.Byte(), Segment: r.Uint64()}
-	r.Require(s.Phase >= Prepared && s.Phase <= Deleting)
-	return s, r.end("shard row")
+	return g, r.End("group row")
 }

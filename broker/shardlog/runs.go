@@ -1,6 +1,7 @@
 package shardlog
 
 import (
+	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -48,7 +49,7 @@ func (r *runs) locate(from stream.Position, floorMs int64) (bool, error) {
 // positions; the first block that arrived at or after ms is in it or begins
 // the next. The current run begins before ms.
 func (r *runs) skipTo(ms int64) (bool, error) {
-	lo, hi := r.current.first, r.last+1 // the run at lo begins before ms, none at or after hi does
+	lo, hi := r.current.First, r.last+1 // the run at lo begins before ms, none at or after hi does
 	for hi-lo > 1 {
 		mid := lo + (hi-lo)/2
 		if !r.it.SeekGE(key.ShardSegment(r.m.group, r.id, mid)) {
@@ -62,8 +63,8 @@ func (r *runs) skipTo(ms int64) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if x.firstArrivalMs < ms {
-			lo = x.first
+		if x.FirstArrivalMs < ms {
+			lo = x.First
 		} else {
 			hi = mid
 		}
@@ -81,7 +82,7 @@ func (r *runs) load() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if x, err = decodeRun(x.first, r.it.Value()); err != nil {
+	if x, err = runindex.DecodeRun(x.First, r.it.Value()); err != nil {
 		return false, r.m.corrupt(err)
 	}
 	r.current, r.end = x, r.last+1
@@ -90,7 +91,7 @@ func (r *runs) load() (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		r.end, r.afterMs = after.first, after.firstArrivalMs
+		r.end, r.afterMs = after.First, after.FirstArrivalMs
 	}
 	return true, r.m.readError(r.id, x, r.it.Error())
 }
@@ -108,7 +109,7 @@ func (r *runs) parse() (run, error) {
 	if err != nil {
 		return run{}, r.m.corrupt(err)
 	}
-	x, _, err := decodeRunHead(first, r.it.Value())
+	x, _, err := runindex.DecodeRunHead(first, r.it.Value())
 	if err != nil {
 		return run{}, r.m.corrupt(err)
 	}

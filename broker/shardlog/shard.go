@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -56,11 +57,11 @@ func (s *shard) state() ShardState {
 	return ShardState{ShardLife: s.ShardLife, ShardTally: s.ShardTally}
 }
 
-func (s *shard) row() shardRow { return shardRow{s.state(), s.last} }
+func (s *shard) row() shardstate.Row { return shardstate.Row{ShardState: s.state(), Last: s.last} }
 
 // restore has Apply go on from a row.
-func (s *shard) restore(row shardRow) {
-	s.ShardLife, s.ShardTally, s.last = row.ShardLife, row.ShardTally, row.last
+func (s *shard) restore(row shardstate.Row) {
+	s.ShardLife, s.ShardTally, s.last = row.ShardLife, row.ShardTally, row.Last
 	s.counted, s.dirty, s.stale, s.movedBy = false, false, false, 0
 	s.dropRun()
 }
@@ -137,7 +138,7 @@ func (s *shard) changed() (ShardState, <-chan struct{}) {
 }
 
 // Wait returns when a record at or after from may be read, or when there will
-// never be one because the shard is closed. It costs no polling. The error is
+// never be one because the shard is closed, or when it is in another group. It costs no polling. The error is
 // the context's, or CodeNotFound if the shard is unknown or being deleted.
 func (m *Machine) Wait(ctx context.Context, id stream.ShardID, from stream.Position) error {
 	m.waiters.Add(1)
@@ -152,6 +153,8 @@ func (m *Machine) Wait(ctx context.Context, id stream.ShardID, from stream.Posit
 		case state.Phase == 0 || state.Phase == Deleting:
 			return errUnknownShard(id)
 		case state.LastPosition >= from && state.LastPosition > 0, state.Phase == Closed:
+			return nil
+		case state.Phase == Moved, state.History().Last() >= max(from, 1):
 			return nil
 		}
 		select {

@@ -18,6 +18,7 @@ const (
 	Open     = shardstate.Open
 	Closed   = shardstate.Closed
 	Deleting = shardstate.Deleting
+	Moved    = shardstate.Moved
 
 	ClassDay  = shardstate.ClassDay
 	ClassWeek = shardstate.ClassWeek

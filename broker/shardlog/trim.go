@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -182,17 +183,17 @@ func (m *Machine) purgeRun(b *storage.Batch, s *shard, r row, whole bool) error 
 	if err != nil {
 		return err
 	}
-	x, err := decodeRun(first, r.Value)
+	x, err := runindex.DecodeRun(first, r.Value)
 	if err != nil {
 		return err
 	}
 	h := holding{s.ID, []stream.Position{first}}
 	if whole {
-		if h.firsts, err = m.runsIn(x.segment, s.ID); err != nil {
+		if h.firsts, err = m.runsIn(x.Segment, s.ID); err != nil {
 			return err
 		}
 		h.firsts = append(h.firsts, first) // which is named no more if a purge before was not whole
 	}
-	m.removeRuns(b, x.segment, h)
-	return m.removeBlocks(b, x.segment, s.ID)
+	m.removeRuns(b, x.Segment, h)
+	return m.removeBlocks(b, x.Segment, s.ID)
 }

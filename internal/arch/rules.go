@@ -50,6 +50,8 @@ var stateMachines = map[string][]string{
 	"broker/metadata": nil, "broker/shardlog": nil, "kv": {"relay.go", "sender.go"},
 	"broker/internal/contents":          nil,
 	"broker/internal/dedup":             nil,
+	"broker/internal/handover":          nil,
+	"broker/internal/runindex":          nil,
 	"broker/internal/holders":           nil,
 	"broker/internal/shardstate":        nil,
 	"broker/internal/staterows":         nil,

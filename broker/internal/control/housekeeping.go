@@ -3,7 +3,9 @@ package control
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
@@ -12,16 +14,20 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// DropExpiredShards drops expired shards of streams that are not being changed.
+// DropExpiredShards drops the expired shards and spans of streams that are not being changed.
 func (svc *Service) DropExpiredShards(ctx context.Context) error {
 	if !svc.cluster.LeadsMetadata() || svc.meta.Frozen(svc.cluster.MetadataTimeMs()) {
 		return nil
 	}
 	now := svc.cluster.NowMs() - shardgroup.ExpiryMargin.Milliseconds()
 	expired := make(map[stream.StreamID][]*metadata.Shard)
+	var moved []*metadata.Stream
 	svc.meta.All(func(s *metadata.Stream) bool {
 		if s.Status != metadata.Active || s.Op != nil {
 			return true
+		}
+		if slices.ContainsFunc(s.Shards(), func(sh *metadata.Shard) bool { return len(sh.History.Earlier()) > 0 }) {
+			moved = append(moved, s)
 		}
 		for _, sh := range s.Shards() {
 			if sh.Phase == metadata.Closed && sh.ClosedMs < s.HorizonMs(now) {
@@ -35,7 +41,11 @@ func (svc *Service) DropExpiredShards(ctx context.Context) error {
 			return fmt.Errorf("stream incarnation %d: %w", id, err)
 		}
 	}
-	return nil
+	var errs []error
+	for _, s := range moved {
+		errs = append(errs, svc.dropSpans(ctx, s, s.HorizonMs(now)))
+	}
+	return errors.Join(errs...)
 }
 
 // Expire drops shards. If careful is set, it skips them while a leader's clock is unconfirmed.

@@ -81,6 +81,8 @@ func (svc *Service) step(ctx context.Context, s *metadata.Stream) error {
 		return svc.finishCreation(ctx, s)
 	case s.Op.Kind == metadata.OpDelete:
 		return svc.finishDeletion(ctx, s)
+	case s.Op.Kind == metadata.OpMove:
+		return svc.moveRound(ctx, s)
 	case s.Op.Kind == metadata.OpRetention:
 		return svc.changeRetention(ctx, s)
 	case s.Op.Kind == metadata.OpSeal, s.Op.Kind == metadata.OpUnseal:
@@ -133,7 +135,7 @@ func (svc *Service) finishDeletion(ctx context.Context, s *metadata.Stream) erro
 // changeRetention updates the data groups before the metadata, because the request returns once the
 // metadata has the change.
 func (svc *Service) changeRetention(ctx context.Context, s *metadata.Stream) error {
-	_, err := svc.each(ctx, s.Shards(), func(shards []*metadata.Shard) shardlog.Command {
+	_, err := svc.each(ctx, inAllGroups(s.Shards()), func(shards []*metadata.Shard) shardlog.Command {
 		return shardlog.SetRetention{Shards: shardIDs(shards), Hours: s.Op.Hours}
 	})
 	if err != nil {
@@ -232,11 +234,15 @@ func (svc *Service) prepare(ctx context.Context, s *metadata.Stream, shards []*m
 	_, err := svc.each(ctx, shards, func(shards []*metadata.Shard) shardlog.Command {
 		specs := make([]shardlog.ShardSpec, len(shards))
 		for i, sh := range shards {
-			specs[i] = shardlog.ShardSpec{ID: sh.ID, CreatedSec: sh.CreatedSec, RetentionHours: s.RetentionHours, Sealing: sealingOf(s), UntilRead: stream.BehindDelivery(s.Name)}
+			specs[i] = specOf(s, sh)
 		}
 		return shardlog.Prepare{Shards: specs}
 	})
 	return err
+}
+
+func specOf(s *metadata.Stream, sh *metadata.Shard) shardlog.ShardSpec {
+	return shardlog.ShardSpec{ID: sh.ID, CreatedSec: sh.CreatedSec, RetentionHours: s.RetentionHours, Sealing: sealingOf(s), UntilRead: stream.BehindDelivery(s.Name)}
 }
 
 // open lets shards accept records. No arrival time precedes the shard's entry into the map.
@@ -254,7 +260,7 @@ func (svc *Service) open(ctx context.Context, shards []*metadata.Shard) error {
 // DropShards deletes shards from their groups. If expired is set, a leader whose clock is in doubt
 // rejects the deletion.
 func (svc *Service) DropShards(ctx context.Context, shards []*metadata.Shard, expired bool) error {
-	_, err := svc.eachGroup(ctx, shards, expired, func(shards []*metadata.Shard) shardlog.Command {
+	_, err := svc.eachGroup(ctx, inAllGroups(shards), expired, func(shards []*metadata.Shard) shardlog.Command {
 		return shardlog.DeleteShards{Shards: shardIDs(shards)}
 	})
 	return err

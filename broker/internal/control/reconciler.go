@@ -49,8 +49,10 @@ func (r *reconciler) lead(ctx context.Context, g *raftlog.Group) {
 	defer r.stop()
 	for ctx.Err() == nil {
 		leader, _ := g.Leadership()
+		term, end := context.WithCancel(ctx)
 		if leader && g.Ready(ctx) == nil {
 			r.start()
+			r.svc.cluster.Go(func() { r.svc.auditMoves(term) })
 		} else {
 			r.stop()
 		}
@@ -58,6 +60,7 @@ func (r *reconciler) lead(ctx context.Context, g *raftlog.Group) {
 		case <-g.LeadershipChanges():
 		case <-ctx.Done():
 		}
+		end()
 	}
 }
 

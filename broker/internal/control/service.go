@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/encryption"
+	"github.com/runnel-io/runnel/broker/internal/mover"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
@@ -40,6 +41,7 @@ type Service struct {
 	groups  *shardgroup.Service
 	keys    *encryption.Service
 
+	mover      *mover.Mover
 	reconciler *reconciler
 	rates      *controlRates
 	dryRuns    *dryRuns
@@ -72,6 +74,7 @@ func New(groups *shardgroup.Service, keys *encryption.Service, cfg Config) *Serv
 		cfg: cfg, cluster: c, meta: c.Metadata(), account: groups.Account(), log: c.Logger(), groups: groups, keys: keys,
 		rates: newControlRates(groups.Account(), cfg.Quotas), dryRuns: newDryRuns(cfg),
 	}
+	svc.mover = mover.New(groups, svc.fault)
 	svc.reconciler = newReconciler(svc)
 	c.WithMetadataGroup(svc.reconciler.lead)
 	cluster.Handle(c, callCreate, svc.handleCreate)
@@ -87,6 +90,7 @@ func New(groups *shardgroup.Service, keys *encryption.Service, cfg Config) *Serv
 	cluster.Handle(c, callSetting, svc.handleSetting)
 	cluster.Handle(c, callTagStream, svc.handleTagStream)
 	cluster.Handle(c, callRead, svc.handleRead)
+	cluster.Handle(c, callMove, svc.handleMove)
 	return svc
 }
 

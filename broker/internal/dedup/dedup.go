@@ -44,7 +44,14 @@ type Batch struct {
 	Count           uint32
 	ArrivedMs       int64
 	LivedMs         int64 // of the group when it came
+
+	// AdoptedAt is set if the batch was stored in another group. It is a position that this group left
+	// out for it, so that a restart puts it at the same place in the window.
+	AdoptedAt stream.Position
 }
+
+// Order returns the position by which the batch sorts in the window.
+func (l *Batch) Order() stream.Position { return cmp.Or(l.AdoptedAt, l.First) }
 
 // Holds reports whether a batch is this one or an older one.
 func (l *Batch) Holds(epoch, sequence uint64) bool {
@@ -105,7 +112,7 @@ func (p *Window) Restore(r storage.Reader, group uint32) (err error) {
 		}
 		all = append(all, &producerState{id: ID{sh, id}, Batch: last})
 	}
-	slices.SortFunc(all, func(a, b *producerState) int { return cmp.Compare(a.First, b.First) })
+	slices.SortFunc(all, func(a, b *producerState) int { return cmp.Compare(a.Order(), b.Order()) })
 	for _, s := range all {
 		p.states[s.id] = s
 		p.link(s)
@@ -221,6 +228,25 @@ func (p *Window) Publish() {
 	p.changed, p.gone = p.changed[:0], p.gone[:0]
 }
 
+// OfShard is Find for all producers of a shard, except batches that sort before a position.
+func (p *Window) OfShard(shard stream.ShardID, from stream.Position) (all []Entry, forgottenMs int64) {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	for id, last := range p.seen { // sorted below
+		if id.Shard == shard && last.Order() >= from {
+			all = append(all, Entry{id.Producer, last})
+		}
+	}
+	slices.SortFunc(all, func(a, b Entry) int { return cmp.Compare(a.Order(), b.Order()) })
+	return all, p.forgottenMs
+}
+
+// Entry is a producer with its last batch.
+type Entry struct {
+	Producer stream.ProducerID
+	Batch
+}
+
 // Find returns a producer's last published batch, and the time of the latest batch that may have been
 // forgotten for lack of memory. It is safe for concurrent use.
 func (p *Window) Find(id ID) (last Batch, known bool, forgottenMs int64) {
@@ -230,7 +256,10 @@ func (p *Window) Find(id ID) (last Batch, known bool, forgottenMs int64) {
 	return last, known, p.forgottenMs
 }
 
-const rowVersion = 1
+const (
+	rowVersion     = 1
+	adoptedVersion = 2 // with AdoptedAt
+)
 
 // Encode returns the value of a producer row.
 func (l *Batch) Encode() []byte {
@@ -238,16 +267,24 @@ func (l *Batch) Encode() []byte {
 	for _, v := range [...]uint64{l.Epoch, l.Sequence, uint64(l.First), uint64(l.Count), uint64(l.ArrivedMs), uint64(l.LivedMs)} {
 		dst = binary.AppendUvarint(dst, v)
 	}
+	if l.AdoptedAt != 0 {
+		dst[0] = adoptedVersion
+		dst = binary.AppendUvarint(dst, uint64(l.AdoptedAt))
+	}
 	return dst
 }
 
 // DecodeBatch decodes the value of a producer row.
 func DecodeBatch(b []byte) (Batch, error) {
 	r := varint.NewReader(b)
-	if v := r.Byte(); v != rowVersion {
+	v := r.Byte()
+	if v != rowVersion && v != adoptedVersion {
 		return Batch{}, fmt.Errorf("producer row: version %d is unknown", v)
 	}
 	l := Batch{Epoch: r.Uint64(), Sequence: r.Uint64(), First: stream.Position(r.Uint64()), Count: r.Uint32(), ArrivedMs: r.Int64(), LivedMs: r.Int64()}
+	if v == adoptedVersion {
+		l.AdoptedAt = stream.Position(r.Uint64())
+	}
 	if r.Failed() || r.Len() != 0 {
 		return Batch{}, errors.New("producer row: malformed")
 	}

@@ -84,16 +84,16 @@ func (svc *Service) OpenBlocks(ctx context.Context, r shardgroup.ShardRef, g *sh
 func (svc *Service) openBlock(r shardgroup.ShardRef, g *shardgroup.Group, key *stream.DataKey, block stream.Block) (stream.Block, error) {
 	opened, err := key.Open(block, r.Shard.ID)
 	if err != nil {
-		return stream.Block{}, svc.reportCorrupt(r, err)
+		return stream.Block{}, svc.reportCorrupt(r, g.ID, err)
 	}
 	svc.groups.Cache.Opened(g.ID, r.Shard.ID, opened)
 	return opened, nil
 }
 
 // ExpandStored is Expand for a block of this node's replica, which it reports as corrupt on failure.
-func (svc *Service) ExpandStored(r shardgroup.ShardRef, block stream.Block) (stream.Block, error) {
+func (svc *Service) ExpandStored(r shardgroup.ShardRef, group uint32, block stream.Block) (stream.Block, error) {
 	block, err := svc.Expand(r, block)
-	return block, svc.reportCorrupt(r, err)
+	return block, svc.reportCorrupt(r, group, err)
 }
 
 // smallBlockBytes is the least memory that a reader reserves, so a block up to this size is accounted for.
@@ -105,7 +105,7 @@ func (svc *Service) Expand(r shardgroup.ShardRef, block stream.Block) (stream.Bl
 	if !block.Compressed() {
 		return block, nil
 	}
-	if expanded, hit, err := svc.groups.Cache.Expand(r.Shard.Group, r.Shard.ID, block); hit {
+	if expanded, hit, err := svc.groups.Cache.Expand(r.Shard.GroupAt(block.Last()), r.Shard.ID, block); hit {
 		return expanded, err
 	}
 	// A reader learns only afterwards that a block exceeds the memory that it has reserved. Thousands of
@@ -119,13 +119,13 @@ func (svc *Service) Expand(r shardgroup.ShardRef, block stream.Block) (stream.Bl
 
 // reportCorrupt reports a block that cannot be decoded despite a valid checksum, and returns the error
 // for the reader. It returns other errors unchanged.
-func (svc *Service) reportCorrupt(r shardgroup.ShardRef, err error) error {
+func (svc *Service) reportCorrupt(r shardgroup.ShardRef, group uint32, err error) error {
 	if err == nil || stream.CodeOf(err) != stream.CodeCorrupt {
 		return err
 	}
-	err = fmt.Errorf("%s of stream %d in group %d: %w", r.Shard.ID.Name(), r.Stream.ID, r.Shard.Group, err)
+	err = fmt.Errorf("%s of stream %d in group %d: %w", r.Shard.ID.Name(), r.Stream.ID, group, err)
 	svc.log.Error("stored data is corrupt", "error", err)
-	svc.groups.ReportCorrupt(r.Shard.Group, err)
+	svc.groups.ReportCorrupt(group, err)
 	return stream.Wrap(stream.CodeCorrupt, err, "stored data is corrupt")
 }
 

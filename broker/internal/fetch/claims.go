@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/internal/throttle"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/quota"
@@ -128,7 +129,8 @@ func (svc *Service) handleClaim(ctx context.Context, c claimCall) (claimResult, 
 		return claimTaken, cluster.ErrNoLeader
 	}
 	_, term := g.Raft.Leadership()
-	return svc.claims.take(c, term, svc.cluster.Now()), nil
+	// A move ends the leader's knowledge of claims, as an election does.
+	return svc.claims.take(c, uint64(r.Shard.History.Count())<<32+term, svc.cluster.Now()), nil
 }
 
 // heldClaim is a subscription's side of its claim.
@@ -136,7 +138,7 @@ type heldClaim struct {
 	svc   *Service
 	of    metadata.Resource
 	call  claimCall
-	group uint32
+	shard shardgroup.ShardRef
 	asked time.Time
 }
 
@@ -158,7 +160,7 @@ func (svc *Service) subscribeFor(ctx context.Context, of metadata.Resource, shar
 		return nil, err
 	}
 	of.CreatedSec = c.CreatedSec
-	h := &heldClaim{svc: svc, of: of, group: s.r.Shard.Group, call: claimCall{
+	h := &heldClaim{svc: svc, of: of, shard: s.r, call: claimCall{
 		Key:      claimKey{Shard: s.r.Shard.ID, Consumer: c.Name, Created: c.CreatedSec},
 		claimant: claimant{Token: rand.Text(), Holder: t.Holder, Attempt: t.Attempt}, Begin: true,
 	}}
@@ -202,11 +204,11 @@ func (svc *Service) activeConsumer(ctx context.Context, of metadata.Resource) (*
 
 // ask sends the claim to the leader of the shard's group.
 func (h *heldClaim) ask(ctx context.Context) error {
-	atLeader := cluster.AtLeader[claimCall, claimResult]
+	with := h.svc.cluster.WithLeader
 	if !h.asked.IsZero() { // a subscription that has begun continues with stale reads
-		atLeader = cluster.AtLeaderUntilStale[claimCall, claimResult]
+		with = h.svc.cluster.WithLeaderUntilStale
 	}
-	became, err := atLeader(ctx, h.svc.cluster, h.group, callClaim, h.call)
+	became, _, err := shardgroup.AtHead(ctx, h.svc.groups, h.shard, with, callClaim, h.call)
 	switch {
 	case err != nil:
 		return err

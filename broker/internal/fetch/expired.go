@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // inFlightMs is how long a record may take from getting its arrival time to being readable.
@@ -13,16 +14,20 @@ const inFlightMs = 10_000
 // findExpired sets p.Expired and p.UnreadSinceMs for a read that saw the shard in state st at nowMs.
 // Almost every read skips positions, which belong to other shards. The store is searched only if
 // the reader's next record can be older than the horizon.
-func findExpired(ctx context.Context, g *shardgroup.Group, st shardlog.ShardState, nowMs int64, req ReadRequest, p *Part) (err error) {
+func findExpired(ctx context.Context, g *shardgroup.Group, st shardlog.ShardState, in piece, nowMs int64, req ReadRequest, p *Part) (err error) {
 	next := p.Next
 	if len(p.Blocks) > 0 {
 		next = p.Blocks[0].First
 	}
-	if next > req.From && max(req.UnreadSinceMs, st.OpenedMs-inFlightMs) < st.HorizonMs(nowMs) {
+	switch {
+	case next <= req.From:
+	case max(req.From, 1) <= in.dropped, in.earlier && next > in.Last: // a span ends with a record
+		p.Expired = stream.ExpiredRange{From: req.From, Next: next, Certain: true}
+	case max(req.UnreadSinceMs, st.OpenedMs-inFlightMs) < st.HorizonMs(nowMs):
 		p.Expired, err = g.Machine.ExpiredBetween(ctx, st.ID, req.From, next)
 	}
 	p.UnreadSinceMs = max(req.UnreadSinceMs, p.ArrivedMs)
-	if p.Next > st.LastPosition {
+	if p.Next > st.LastPosition && !in.earlier {
 		p.UnreadSinceMs = max(p.UnreadSinceMs, nowMs-inFlightMs)
 	}
 	return err

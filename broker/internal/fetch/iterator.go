@@ -109,13 +109,14 @@ type locateCall struct {
 func (svc *Service) locate(ctx context.Context, r shardgroup.ShardRef, c locateCall) (p stream.Position, err error) {
 	c.Shard = r.Shard.ID
 	if c.From.Kind == stream.Latest || c.From.Kind == stream.AtTimestamp { // only the leader knows these
-		return cluster.AtLeader(ctx, svc.cluster, r.Shard.Group, callLocate, c)
+		p, _, err = shardgroup.AtHead(ctx, svc.groups, r, svc.cluster.WithLeader, callLocate, c)
+		return p, err
 	}
 	if svc.cluster.LongLeaderless(r.Shard.Group) {
 		return svc.position(ctx, r, nil, c)
 	}
-	p, err = cluster.AtLeaderUntilStale(ctx, svc.cluster, r.Shard.Group, callLocate, c)
-	if stream.CodeOf(err) == stream.CodeUnavailable && !svc.cluster.Standalone() && svc.cluster.MayBeStale(r.Shard.Group) {
+	p, group, err := shardgroup.AtHead(ctx, svc.groups, r, svc.cluster.WithLeaderUntilStale, callLocate, c)
+	if stream.CodeOf(err) == stream.CodeUnavailable && !svc.cluster.Standalone() && svc.cluster.MayBeStale(group) {
 		return svc.position(ctx, r, nil, c)
 	}
 	return p, err
@@ -130,7 +131,7 @@ func (svc *Service) handleLocate(ctx context.Context, c locateCall) (stream.Posi
 	if g == nil || !svc.cluster.Standalone() && !g.Coalescer.Serving() {
 		return 0, cluster.ErrNoLeader
 	}
-	if c.Charge {
+	if c.Charge && chargeable(r, g, shardgroup.Head) {
 		if err := svc.throttle.ChargeIterator(r, g); err != nil {
 			return 0, err
 		}
@@ -230,22 +231,27 @@ func (svc *Service) latest(ctx context.Context, r shardgroup.ShardRef, g *shardg
 		return 0, err
 	}
 	st, err := svc.state(r, g)
+	if err == nil {
+		_, err = pieceAt(r, g.ID, &st, shardgroup.Head)
+	}
 	if err != nil {
 		return 0, err
 	}
-	return st.LastPosition + 1, nil
+	return st.Total().LastPosition + 1, nil
 }
 
 func (svc *Service) atTimestamp(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, ms int64) (stream.Position, error) {
-	now := g.Coalescer.NowMs()
-	if ms > now {
-		return 0, shardgroup.FutureTimestamp(ms, now)
-	}
 	st, err := svc.confirmedState(ctx, r, g)
+	if err == nil {
+		_, err = pieceAt(r, g.ID, &st, shardgroup.Head)
+	}
 	if err != nil {
 		return 0, err
 	}
-	p, err := g.Machine.SeekTimeContext(ctx, r.Shard.ID, max(ms, st.HorizonMs(g.Coalescer.ExpiryMs())))
+	if now := max(g.Coalescer.NowMs(), st.History().LastMs()); ms > now { // another group's clock may be ahead
+		return 0, shardgroup.FutureTimestamp(ms, now)
+	}
+	p, err := svc.seekTime(ctx, g, st, max(ms, st.HorizonMs(g.Coalescer.ExpiryMs())))
 	if err != nil {
 		return 0, svc.readError(r, err)
 	}

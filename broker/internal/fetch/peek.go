@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
@@ -43,6 +44,8 @@ type PeekRequest struct {
 	SinceMs  int64           `json:"SinceMs"` // excludes blocks that arrived earlier
 	Last     bool            `json:"Last"`
 	MaxBytes int             `json:"MaxBytes"` // may be exceeded by one block
+	// Group selects the records that one group has. 0 stands for the group that has From.
+	Group uint32 `json:"Group,omitempty"`
 }
 
 // Peeked is the response to a PeekRequest.
@@ -94,7 +97,8 @@ func (svc *Service) Peek(ctx context.Context, req PeekRequest) (Peeked, error) {
 	if err != nil {
 		return Peeked{}, err
 	}
-	return cluster.AtLeader(ctx, svc.cluster, r.Shard.Group, callPeek, req)
+	req.Group = cmp.Or(req.Group, r.Shard.GroupAt(req.From))
+	return cluster.AtLeader(ctx, svc.cluster, req.Group, callPeek, req)
 }
 
 // smallBlockBytes is the size below which Peek copies a block. Such a block can be part of a pack,
@@ -106,7 +110,7 @@ func (svc *Service) handlePeek(ctx context.Context, req PeekRequest) (Peeked, er
 	if err != nil {
 		return Peeked{}, err
 	}
-	g, err := svc.ledGroup(r.Shard.Group)
+	g, err := svc.ledGroup(cmp.Or(req.Group, r.Shard.Group)) // an older node names no group
 	if err != nil {
 		return Peeked{}, err
 	}
@@ -134,7 +138,7 @@ func (svc *Service) handlePeek(ctx context.Context, req PeekRequest) (Peeked, er
 	}
 	p := Peeked{CreatedSec: r.Shard.CreatedSec, Blocks: make([][]byte, len(blocks))}
 	for i, b := range blocks {
-		if b, err = svc.keys.ExpandStored(r, b); err != nil {
+		if b, err = svc.keys.ExpandStored(r, g.ID, b); err != nil {
 			return Peeked{}, err
 		}
 		if p.Blocks[i] = b.Encoded(); len(p.Blocks[i]) < smallBlockBytes {

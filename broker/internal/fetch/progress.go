@@ -27,7 +27,8 @@ type ProgressRequest struct {
 
 // Progress is the response to a ProgressRequest.
 type Progress struct {
-	// Readable lists the indexes of the places that have a record, or whose shard is closed or gone.
+	// Readable lists the indexes of the places that have a record, or whose shard is closed, gone, or
+	// continued in another group.
 	Readable []int `json:"Readable"`
 	// WatermarkMs is the least arrival time that a record can ever have at any other place, or in
 	// a descendant of its shard. It is the time of an applied log entry, and the state machine

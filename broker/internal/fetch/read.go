@@ -84,7 +84,7 @@ func (svc *Service) NearTail(ctx context.Context, token string) bool {
 	if err != nil {
 		return false
 	}
-	g := svc.groups.Get(r.Shard.Group)
+	g := svc.groups.Get(r.Shard.GroupAt(from))
 	return g != nil && g.Machine.NearTail(r.Shard.ID, from)
 }
 
@@ -134,35 +134,47 @@ type Part struct {
 	UnreadSinceMs int64               `json:"UnreadSinceMs,omitzero"` // no record from Next on arrived earlier
 }
 
-// read reads from the leader of the shard's group or, if it has been leaderless for a while, from any
-// replica.
-func (svc *Service) read(ctx context.Context, r shardgroup.ShardRef, req ReadRequest) (p Part, err error) {
+// read reads the first records from a position on, in whichever group they are.
+func (svc *Service) read(ctx context.Context, r shardgroup.ShardRef, req ReadRequest) (Part, error) {
 	req.Shard = r.Shard.ID
-	if svc.cluster.LongLeaderless(r.Shard.Group) {
-		return svc.readStale(ctx, r, req, cluster.ErrNoLeader)
+	for {
+		p, err := svc.readPiece(ctx, svc.groups.Current(r), req)
+		if err != nil || !p.skipsSpan(req.From) {
+			return p, err
+		}
+		req.From = p.Next
 	}
-	err = svc.cluster.WithLeaderUntilStale(ctx, r.Shard.Group, func(ctx context.Context, node string) (err error) {
+}
+
+// readPiece reads from the leader of the group that has req.From or, if that group has been leaderless
+// for a while, from any replica.
+func (svc *Service) readPiece(ctx context.Context, r shardgroup.ShardRef, req ReadRequest) (p Part, err error) {
+	if group := r.Shard.GroupAt(req.From); svc.cluster.LongLeaderless(group) {
+		return svc.readStale(ctx, r, group, req, cluster.ErrNoLeader)
+	}
+	group, err := svc.groups.WithHolder(ctx, r, req.From, svc.cluster.WithLeaderUntilStale, func(ctx context.Context, node string) (err error) {
 		if node == "" {
 			p, err = svc.ReadLocal(ctx, req)
 		} else {
 			p, err = svc.readPeer(ctx, node, r, req)
 		}
-		p.Forwarded = node != ""
+		// Clients take this as a hint to look for the leader of the head.
+		p.Forwarded = node != "" && req.From > r.Shard.History.Last()
 		return err
 	})
-	if stream.CodeOf(err) != stream.CodeUnavailable || svc.cluster.Standalone() || !svc.cluster.MayBeStale(r.Shard.Group) {
+	if stream.CodeOf(err) != stream.CodeUnavailable || svc.cluster.Standalone() || !svc.cluster.MayBeStale(group) {
 		return p, svc.readError(r, err) // the leader does not know a deleted stream's name
 	}
-	return svc.readStale(ctx, r, req, err)
+	return svc.readStale(ctx, r, group, req, err)
 }
 
 // readStale tries the replicas in turn.
-func (svc *Service) readStale(ctx context.Context, r shardgroup.ShardRef, req ReadRequest, err error) (Part, error) {
+func (svc *Service) readStale(ctx context.Context, r shardgroup.ShardRef, group uint32, req ReadRequest, err error) (Part, error) {
 	req.Stale = true
-	if g := svc.groups.Get(r.Shard.Group); g != nil && g.Raft.Status().Quarantined == nil {
+	if g := svc.groups.Get(group); g != nil && g.Raft.Status().Quarantined == nil {
 		return svc.ReadLocal(ctx, req)
 	}
-	for _, node := range svc.meta.Topology().Replicas(r.Shard.Group) {
+	for _, node := range svc.meta.Topology().Replicas(group) {
 		if node == svc.cluster.NodeID() {
 			continue
 		}
@@ -197,11 +209,14 @@ func (svc *Service) ReadLocal(ctx context.Context, req ReadRequest) (Part, error
 	if err != nil {
 		return Part{}, err
 	}
-	g := svc.groups.Get(r.Shard.Group)
+	return svc.readReplica(ctx, r, svc.groups.Get(r.Shard.GroupAt(req.From)), req)
+}
+
+func (svc *Service) readReplica(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, req ReadRequest) (Part, error) {
 	if g == nil || !svc.canServe(g, req) {
 		return Part{}, cluster.ErrNoLeader
 	}
-	if req.Charge {
+	if req.Charge && svc.throttle.Enabled() && chargeable(r, g, req.From) {
 		if err := svc.throttle.ChargeRead(r, g); err != nil {
 			return Part{}, err
 		}
@@ -211,10 +226,11 @@ func (svc *Service) ReadLocal(ctx context.Context, req ReadRequest) (Part, error
 		if err != nil {
 			return Part{}, err
 		}
+		done := p.hasNews() || !req.Wait || p.skipsSpan(req.From)
 		if p.Stale = req.Stale; p.Stale { // there may be more records
 			p.MillisBehind = max(p.MillisBehind, 1)
 		}
-		if p.hasNews() || !req.Wait {
+		if done {
 			if req.Charge {
 				svc.throttle.PayRead(r, p.Bytes)
 			}
@@ -250,7 +266,14 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 	if err != nil {
 		return Part{}, err
 	}
-	blocks, next, err := g.Machine.ReadContext(ctx, r.Shard.ID, req.From, st.HorizonMs(knownMs), req.MaxRecords, req.MaxBytes)
+	in, err := pieceAt(r, g.ID, &st, req.From)
+	if err != nil {
+		return Part{}, err
+	}
+	blocks, next, err := g.Machine.ReadContext(ctx, r.Shard.ID, max(req.From, in.dropped+1), st.HorizonMs(knownMs), req.MaxRecords, req.MaxBytes)
+	if blocks, next = in.cut(blocks, next); err == nil && !in.earlier && next > st.LastPosition+1 {
+		err = checkUnmoved(g, &st)
+	}
 	if knownMs < nowMs && errors.Is(err, tier.ErrMissing) {
 		return Part{}, cluster.ErrNoLeader // the leader may have deleted the object as expired
 	}
@@ -265,13 +288,13 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 	}
 	p := Part{Shard: shardgroup.ShardInfo(r.Shard), Next: next}
 	p.Blocks = slices.Grow(p.Blocks, len(blocks))
-	err = p.fill(blocks, req, func(b stream.Block) (stream.Block, error) { return svc.keys.ExpandStored(r, b) })
+	err = p.fill(blocks, req, func(b stream.Block) (stream.Block, error) { return svc.keys.ExpandStored(r, g.ID, b) })
 	if err != nil && len(p.Blocks) == 0 { // otherwise the next read begins at the corrupt block
 		return Part{}, err
 	}
-	svc.finishPart(r, &p, st, g.Coalescer)
+	svc.finishPart(r, &p, st, in, g.Coalescer)
 	if req.ReportExpired {
-		if err := findExpired(ctx, g, st, knownMs, req, &p); err != nil {
+		if err := findExpired(ctx, g, st, in, knownMs, req, &p); err != nil {
 			return Part{}, svc.readError(r, err)
 		}
 	}
@@ -336,8 +359,8 @@ func (p *Part) fillPart(rb *stream.ReadBlock, maxRecords, maxBytes int) (full bo
 
 // finishPart sets the reader's lag and whether it has reached the end of the shard. The end is
 // reported only once the children are known.
-func (svc *Service) finishPart(r shardgroup.ShardRef, p *Part, st shardlog.ShardState, clock interface{ NowMs() int64 }) {
-	if p.Next <= st.LastPosition {
+func (svc *Service) finishPart(r shardgroup.ShardRef, p *Part, st shardlog.ShardState, in piece, clock interface{ NowMs() int64 }) {
+	if p.Next <= st.LastPosition || in.earlier {
 		nowMs := clock.NowMs()
 		p.MillisBehind = max(1, nowMs-p.ArrivedMs)
 		if p.ArrivedMs == 0 {

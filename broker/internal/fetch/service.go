@@ -65,6 +65,7 @@ func New(groups *shardgroup.Service, quotas *throttle.Service, keys *encryption.
 	cluster.Handle(c, callWatch, svc.handleWatch)
 	cluster.Handle(c, callProgress, svc.handleProgress)
 	cluster.Handle(c, callExtents, svc.handleExtents)
+	cluster.Handle(c, callSeek, svc.handleSeek)
 	cluster.Handle(c, callPeek, svc.handlePeek)
 	return svc
 }

@@ -226,7 +226,7 @@ func (s *Subscription) catchUp(ctx context.Context, req ReadRequest, timeout tim
 // path of a busy subscription.
 func (s *Subscription) readLocal(ctx context.Context, req ReadRequest) (p Part, ok bool) {
 	s.fromFollower = false
-	g := s.svc.groups.Get(s.r.Shard.Group)
+	g := s.replica()
 	if g == nil {
 		return Part{}, false
 	}
@@ -241,13 +241,21 @@ func (s *Subscription) readLocal(ctx context.Context, req ReadRequest) (p Part, 
 		}
 		req.follower, s.asOf = true, at
 	}
-	req.Shard = s.r.Shard.ID
-	p, err := s.svc.ReadLocal(ctx, req)
-	if err != nil { // the slow path reports the error
+	r, err := s.svc.groups.ShardByID(ctx, s.r.Shard.ID)
+	if err == nil {
+		p, err = s.svc.readReplica(ctx, r, g, req) // g, whose freshness was checked, even if the shard has just moved
+	}
+	if err != nil || p.skipsSpan(req.From) { // the slow path reports the error, or reads the next span
 		return Part{}, false
 	}
 	s.fromFollower, s.forwarded = req.follower, false
 	return p, true
+}
+
+// replica returns this node's replica of the group that has the next record, or nil.
+func (s *Subscription) replica() *shardgroup.Group {
+	s.r = s.svc.groups.Current(s.r)
+	return s.svc.groups.Get(s.r.Shard.GroupAt(s.next))
 }
 
 // withoutDeadline returns the context for reading records that are already stored. The deadline of
@@ -277,7 +285,7 @@ func (s *Subscription) await(ctx context.Context, p Part) (Part, error) {
 		s.waiting.close()
 		s.waiting = s.svc.newWaitScope(ctx, timeout)
 	}
-	if g := s.svc.groups.Get(s.r.Shard.Group); g != nil {
+	if g := s.replica(); g != nil {
 		_ = s.svc.waitForChange(s.waiting.ctx, s.r, g, p.Next) // p.Next is past any expired records
 	}
 	return p, ctx.Err()
@@ -352,7 +360,7 @@ func (s *Subscription) Idle() stream.SubscriptionEvent { return s.event(Part{}) 
 // the last two seconds. It is false if this node has no replica of the shard.
 func (s *Subscription) FollowsWrites() bool {
 	const recentMs = 2000
-	g := s.svc.groups.Get(s.r.Shard.Group)
+	g := s.replica()
 	if g == nil {
 		return false
 	}

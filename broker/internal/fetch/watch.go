@@ -200,8 +200,9 @@ func readablePlaces(g *shardgroup.Group, places []Place) (named []int) {
 	nowMs := g.Coalescer.ExpiryMs()
 	for i, p := range places {
 		st, ok := g.Machine.Shard(p.Shard)
-		over := !ok || st.Phase == shardlog.Closed || st.Phase == shardlog.Deleting
-		if damaged || over || st.LastPosition >= max(p.Next, 1) && st.LastArrivalMs >= st.HorizonMs(nowMs) {
+		over := !ok || st.Phase == shardlog.Closed || st.Phase == shardlog.Deleting || st.Phase == shardlog.Moved
+		total := st.Total()
+		if damaged || over || total.LastPosition >= max(p.Next, 1) && total.LastArrivalMs >= st.HorizonMs(nowMs) {
 			named = append(named, i)
 		}
 	}

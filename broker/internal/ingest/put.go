@@ -158,7 +158,7 @@ type put struct {
 	keys    []stream.HashKey
 	todo    []int32 // indexes of the records still to be stored, in order
 	moved   []int32 // indexes of those that met a closed shard
-	again   []int32 // indexes of those that found no leader or need a new key
+	again   []int32 // indexes of those that found no leader, need a new key, or whose shard is moving
 	places  []int32 // for each element of todo, the index of its batch
 	which   []int32 // backing array for shardBatch.which
 	batches []shardBatch
@@ -298,6 +298,9 @@ func (p *put) wait(ctx context.Context, s *metadata.Stream, retry cluster.Retry)
 		return s
 	}
 	if !p.unsealed {
+		if now, ok := p.svc.meta.StreamByID(s.ID); ok { // a shard may have moved
+			return now
+		}
 		return s
 	}
 	next, err := p.reseal(ctx, s)
@@ -417,7 +420,7 @@ func (p *put) charge(s *metadata.Stream, paid bool) {
 	now := p.svc.cluster.Now()
 	for i := range p.batches {
 		batch := &p.batches[i]
-		if batch.group == nil {
+		if batch.group == nil || !batch.group.Coalescer.Serving() {
 			continue // its leader charges it
 		}
 		sh := p.onceTo

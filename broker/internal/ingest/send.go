@@ -249,6 +249,9 @@ func (p *put) takeSpan(s *metadata.Stream, batch *shardBatch, which []int32, spa
 		p.fail(which, span.Err)
 		p.again = append(p.again, which...)
 		p.unsealed = true
+	case errors.Is(span.Err, shardlog.ErrMoved): // waits here even if forwarded, so that it is not sent again and again
+		p.fail(which, span.Err)
+		p.again = append(p.again, which...)
 	case stream.CodeOf(span.Err) == stream.CodeNotFound:
 		p.fail(which, p.svc.account.NoStream(s.Name)) // deleted meanwhile
 	default:

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -69,14 +70,15 @@ func (svc *Service) remoteTraffic(ctx context.Context, group uint32, ids []strea
 }
 
 // localTraffic returns the local replica's counters if it follows a leader. Those of a quarantined
-// replica no longer advance.
+// replica no longer advance, and nor do those of a group that is not the shard's head.
 func (svc *Service) localTraffic(group uint32, id stream.ShardID) (Traffic, bool) {
 	g := svc.Get(group)
 	if g == nil || g.Raft.LeaderID() == "" {
 		return Traffic{}, false
 	}
 	st, ok := g.Machine.Shard(id)
-	return Traffic{st.Bytes, st.Records}, ok
+	total := st.Total()
+	return Traffic{total.Bytes, total.Records}, ok && st.Phase != shardlog.Moved && st.Phase != shardlog.Prepared
 }
 
 type trafficCall struct {

@@ -8,7 +8,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Phase is where a shard is in its life. It only moves forward.
+// Phase is where a shard is in its life. It only moves forward, except between Open and Moved.
 type Phase uint8
 
 // Phases. The zero Phase stands for a shard that the group does not know.
@@ -17,6 +17,7 @@ const (
 	Open                      // takes records
 	Closed                    // resharded: readable until its records expire
 	Deleting                  // gone for every reader, its blocks not yet all removed
+	Moved                     // continued in another group; the records that it got here stay readable
 )
 
 func (p Phase) String() string {
@@ -29,6 +30,8 @@ func (p Phase) String() string {
 		return "closed"
 	case Deleting:
 		return "deleting"
+	case Moved:
+		return "moved"
 	}
 	return fmt.Sprintf("phase %d", uint8(p))
 }
@@ -96,10 +99,12 @@ type ShardLife struct {
 	ClosedMs      int64           `json:"ClosedMs"`      // stamp of the entry that closed it
 	MetaIndex     uint64          `json:"MetaIndex"`     // what Close named: the metadata index to wait for
 	FirstPosition stream.Position `json:"FirstPosition"` // of its first record ever, 0 if it never had one
-	EndPosition   stream.Position `json:"EndPosition"`   // LastPosition when it was closed
+	EndPosition   stream.Position `json:"EndPosition"`   // of its last record in any group, when it was closed
+
+	Move *Move `json:"Move,omitempty"` // nil unless it has left or entered this group
 }
 
-// ShardTally is what each block changes of a shard.
+// ShardTally is what each block changes of a shard. It covers only the records in this group.
 type ShardTally struct {
 	LastPosition  stream.Position `json:"LastPosition"`  // of its last record, 0 if it never had one
 	LastArrivalMs int64           `json:"LastArrivalMs"` // stamp of its last record

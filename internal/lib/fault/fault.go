@@ -123,6 +123,17 @@ const (
 	ExpireRecorded    Point = "expire: recorded"
 )
 
+// Points of moving shards. They are passed on the leader of the metadata.
+const (
+	MoveBegun    Point = "move: begun"
+	MovePrepared Point = "move: prepared"
+	MoveFenced   Point = "move: fenced"
+	MoveAdopted  Point = "move: adopted"
+	MoveRecorded Point = "move: recorded"
+	SpansRetired Point = "spans: retired"
+	SpansDropped Point = "spans: dropped"
+)
+
 // Points of tiered storage. They are passed on the leader of a data group.
 const (
 	TierClosed    Point = "tier: segment closed"

@@ -98,6 +98,17 @@ const (
 	KVNoSearch     Bug = "kv-no-search"     // the relay resends a batch that the shard has forgotten, without looking for it
 )
 
+// Bugs of moving shards.
+const (
+	MoveNoFence          Bug = "move-no-fence"          // a group takes records for a shard that has left it
+	MoveLateFence        Bug = "move-late-fence"        // a repeated fence stops a shard that has returned
+	MoveLateAdoption     Bug = "move-late-adoption"     // a repeated adoption takes a shard back to an old state
+	MoveLowPositions     Bug = "move-low-positions"     // the target does not raise its positions
+	MoveLosesProducers   Bug = "move-loses-producers"   // the target lacks the deduplication rows
+	MoveLosesCheckpoints Bug = "move-loses-checkpoints" // the target lacks the checkpoints
+	MoveSkipsSpan        Bug = "move-skips-span"        // a read continues into a later stay in the same group
+)
+
 // Bugs of tiered storage.
 const (
 	TierEvictEarly     Bug = "tier-evict-early"     // a segment is evicted although one of its streams has no object

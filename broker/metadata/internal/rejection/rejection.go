@@ -99,3 +99,46 @@ func (s Stream) WarmNeedsCommitment() *stream.Error {
 func (s Stream) OnDemandOnly() *stream.Error {
 	return stream.Errorf(stream.CodeValidation, "Request is invalid. Stream %s under account %s is in On-Demand mode.", s.Name, s.Account)
 }
+
+// BadSplit rejects a split at a hash key that is not inside the shard.
+func (s Stream) BadSplit(shard uint32, at stream.HashKey, r stream.HashRange) *stream.Error {
+	return stream.Errorf(stream.CodeInvalidArgument,
+		"NewStartingHashKey %s used in SplitShard() on shard %s in stream %s under account %s is not both greater than one plus "+
+			"the shard's StartingHashKey %s and less than the shard's EndingHashKey %s.",
+		at, stream.ShardName(shard), s.Name, s.Account, r.Start, r.End)
+}
+
+// NotAdjacent rejects a merge of shards that are not neighbors.
+func (s Stream) NotAdjacent(shard, adjacent uint32) *stream.Error {
+	return stream.Errorf(stream.CodeInvalidArgument,
+		"Shards %s and %s in stream %s under account %s are not an adjacent pair of shards eligible for merging",
+		stream.ShardName(shard), stream.ShardName(adjacent), s.Name, s.Account)
+}
+
+// RetentionTooShort rejects a retention below the limit.
+func RetentionTooShort(hours int) *stream.Error {
+	return stream.Errorf(stream.CodeInvalidArgument,
+		"Minimum allowed retention period is %d hours. Requested retention period (%d hours) is too short.",
+		stream.MinRetentionHours, hours)
+}
+
+// RetentionTooLong rejects a retention above the limit.
+func RetentionTooLong(hours int) *stream.Error {
+	return stream.Errorf(stream.CodeInvalidArgument,
+		"Maximum allowed retention period is %d hours. Requested retention period (%d hours) is too long.",
+		stream.MaxRetentionHours, hours)
+}
+
+// RetentionShrinks rejects an increase to a shorter retention.
+func (s Stream) RetentionShrinks(hours, existing uint32) *stream.Error {
+	return stream.Errorf(stream.CodeInvalidArgument,
+		"Requested retention period (%d hours) for stream %s can not be shorter than existing retention period (%d hours). "+
+			"Use DecreaseRetentionPeriod API.", hours, s.Name, existing)
+}
+
+// RetentionGrows rejects a decrease to a longer retention.
+func (s Stream) RetentionGrows(hours, existing uint32) *stream.Error {
+	return stream.Errorf(stream.CodeInvalidArgument,
+		"Requested retention period (%d hours) for stream %s can not be longer than existing retention period (%d hours). "+
+			"Use IncreaseRetentionPeriod API.", hours, s.Name, existing)
+}

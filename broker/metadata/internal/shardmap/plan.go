@@ -1,10 +1,18 @@
-package metadata
+package shardmap
 
 import (
 	"sort"
 
 	"github.com/runnel-io/runnel/stream"
 )
+
+// Child is a shard to plan.
+type Child struct {
+	Range    stream.HashRange
+	Parent   uint32
+	Adjacent int64 // -1 for none
+	Group    uint32
+}
 
 // Plan is the next round on the way from the open shards (by hash range) to
 // the target ranges, which tile the space: first splits, until no shard
@@ -58,8 +66,8 @@ func planMerges(open []*Shard, target []stream.HashRange) []Child {
 	return out
 }
 
-// reached tells whether the open shards are exactly the target ranges.
-func reached(open []*Shard, target []stream.HashRange) bool {
+// Reached tells whether the open shards are exactly the target ranges.
+func Reached(open []*Shard, target []stream.HashRange) bool {
 	if len(open) != len(target) {
 		return false
 	}

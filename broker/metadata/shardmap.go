@@ -1,0 +1,50 @@
+package metadata
+
+import (
+	"github.com/runnel-io/runnel/broker/metadata/internal/shardmap"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// The shards of a stream and the operations on them; see package shardmap.
+type (
+	Child     = shardmap.Child
+	OpKind    = shardmap.OpKind
+	Operation = shardmap.Operation
+	Phase     = shardmap.Phase
+	Shard     = shardmap.Shard
+	Signpost  = shardmap.Signpost
+	Status    = shardmap.Status
+	Step      = shardmap.Step
+)
+
+// The statuses of a stream, the phases of a shard, and the kinds and steps of an operation.
+const (
+	Creating = shardmap.Creating
+	Active   = shardmap.Active
+	Updating = shardmap.Updating
+	Deleting = shardmap.Deleting
+
+	Planned = shardmap.Planned
+	Open    = shardmap.Open
+	Closed  = shardmap.Closed
+
+	OpCreate    = shardmap.OpCreate
+	OpDelete    = shardmap.OpDelete
+	OpReshard   = shardmap.OpReshard
+	OpRetention = shardmap.OpRetention
+	OpConfigure = shardmap.OpConfigure
+	OpRescale   = shardmap.OpRescale
+	OpSeal      = shardmap.OpSeal
+	OpUnseal    = shardmap.OpUnseal
+	OpMove      = shardmap.OpMove
+
+	StepOpen   = shardmap.StepOpen
+	StepPlan   = shardmap.StepPlan
+	StepClose  = shardmap.StepClose
+	StepData   = shardmap.StepData
+	StepFinish = shardmap.StepFinish
+)
+
+// Plan returns the next round of splits or merges on the way from the open shards to the target
+// ranges, or nothing if those are reached. It does not set the children's groups.
+func Plan(open []*Shard, target []stream.HashRange) []Child { return shardmap.Plan(open, target) }
