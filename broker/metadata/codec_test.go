@@ -80,6 +80,8 @@ func samples() []Command {
 		&BeginMove{Stream: 7, Moves: []spans.Move{{Shard: 1, To: 2}}},
 		&FinishMove{Stream: 7, Shards: []ShardHistory{{1, &spans.History{Moves: 3, Head: 2, Spans: []spans.Span{{Group: 4, Last: 9, LastMs: 8}}, DroppedLast: 5, Former: []uint32{4}}}}},
 		&DropSpans{Stream: 7, Shards: []ShardHistory{{1, &spans.History{Moves: 3, Head: 2, DroppedLast: 9, Former: []uint32{4}}}}},
+		&GrowKind{Grow: Grow{Group: 3, Home: "n"}, Kind: 1},
+		&Reroute{Document: SetDocument{Name: "n", Version: 3, Value: []byte{4}}},
 		&SetQueue{Document: "queue/q", Stream: "s", StreamID: 300, Old: []byte("a"), New: []byte("b"), Limits: l},
 	}
 }

@@ -25,7 +25,7 @@ var releasedNumbers = map[byte]string{
 	41: "RenewDataKey", 42: "Rescale", 43: "Sealed", 44: "CreateDelivery", 45: "UpdateDelivery",
 	46: "MoveDelivery", 47: "TagDelivery", 48: "SetDocument", 49: "UpdateDelivery",
 	50: "AddGroups", 51: "SetCompression", 52: "BeginMove", 53: "FinishMove", 54: "DropSpans",
-	160: "SetQueue",
+	100: "GrowKind", 101: "Reroute", 160: "SetQueue",
 }
 
 // lastOfVersion3 is the highest number that a binary of format version 3 can decode.

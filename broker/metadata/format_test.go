@@ -78,6 +78,8 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 		"07" + "01" + "0102",
 		"07" + "01" + "01" + "030205" + "01040908" + "0104",
 		"07" + "01" + "01" + "030209" + "00" + "0104",
+		"03" + name + "01",
+		name + "03" + "0104",
 		"0771756575652f71" + "0173" + "ac02" + "0161" + "0162" + limits,
 	}
 	for i, c := range samples() {
@@ -141,12 +143,12 @@ func TestRowsWithUnknownValuesAreRefused(t *testing.T) {
 		return s.encode()
 	}
 	for what, b := range map[string][]byte{
-		"status 0":    stream1(func(s *Stream) { s.Status = 0 }),
-		"status 5":    stream1(func(s *Stream) { s.Status = 5 }),
-		"operation 0": stream1(func(s *Stream) { s.Op.Kind = 0 }),
-		"operation 9": stream1(func(s *Stream) { s.Op.Kind = 9 }),
-		"step 0":      stream1(func(s *Stream) { s.Op.Step = 0 }),
-		"step 6":      stream1(func(s *Stream) { s.Op.Step = 6 }),
+		"status 0":     stream1(func(s *Stream) { s.Status = 0 }),
+		"status 5":     stream1(func(s *Stream) { s.Status = 5 }),
+		"operation 0":  stream1(func(s *Stream) { s.Op.Kind = 0 }),
+		"operation 10": stream1(func(s *Stream) { s.Op.Kind = 10 }),
+		"step 0":       stream1(func(s *Stream) { s.Op.Step = 0 }),
+		"step 6":       stream1(func(s *Stream) { s.Op.Step = 6 }),
 	} {
 		if _, err := decodeStream(1, b); err == nil {
 			t.Errorf("a stream with %s is taken", what)

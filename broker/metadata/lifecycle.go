@@ -80,6 +80,7 @@ func (m *Machine) createStream(c *CreateStream) *stream.Error {
 		settings:   newSettings(c.Settings),
 		superseded: make(chan struct{}),
 	}
+	s.settings.LastCoordinator = m.lastCoordinator()
 	m.sys.nextStream++
 	m.putSettings(s)
 	places := make([]int, len(c.Groups))

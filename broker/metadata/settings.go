@@ -74,6 +74,9 @@ type Settings struct {
 	LastConsumerSec int64
 	Queues          uint32              // the number of queues on the stream; see SetQueue
 	Compression     compression.Setting // as chosen; see Machine.Compression
+	// LastCoordinator is the highest data group that may coordinate the stream's consumer groups, or 0
+	// for the founding groups. It never changes.
+	LastCoordinator uint32
 }
 
 // newSettings are what a new stream begins with.

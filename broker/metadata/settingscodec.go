@@ -23,6 +23,7 @@ func (s *Settings) fields(f *codec) {
 	f.dataKeys(&s.DataKeys)
 	f.added(1, &s.Queues)
 	f.added(2, (*uint32)(&s.Compression))
+	f.added(3, &s.LastCoordinator)
 }
 
 func (f *codec) tags(v *[]Tag) {

@@ -221,7 +221,6 @@ func (m *Machine) publishAll() {
 	old := m.seen
 	m.seen = maps.Clone(m.shards)
 	for _, s := range m.seen {
-		s.seen = true
 		s.publish()
 	}
 	for id, o := range old {
@@ -249,8 +248,7 @@ func (m *Machine) Published(uint64) {
 	m.cacheTail(p.tail)
 	m.mu.Lock()
 	for _, s := range p.shards {
-		if !s.seen {
-			s.seen = true
+		if m.shards[s.ID] == s { // otherwise it has been purged
 			m.seen[s.ID] = s
 		}
 	}

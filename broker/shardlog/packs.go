@@ -89,13 +89,17 @@ func (m *Machine) applyPack(a *appending, k key.BlockKey, value []byte, left int
 	return taken, nil
 }
 
+// runSizeUnit makes the size of a run fit in a byte, which is all that a shard's cache lines have left.
+const runSizeUnit = maxRunBlocks/256 + 1
+
 // beginPackedRun opens a run whose first block has header h.
 func (m *Machine) beginPackedRun(b *storage.Batch, s *shard, seg *segment, h *stream.BlockHeader) error {
 	if err := m.beginRun(b, s, seg, h.First, h.ArrivedMs); err != nil {
 		return err
 	}
 	s.open = opening{first: h.First, after: s.LastPosition, arrivalMs: h.ArrivedMs, before: s.Records}
-	s.packs = make([]inPack, 0, min(s.hadPacks+s.hadPacks/4+4, maxRunBlocks)) // most runs are about as long as the one before
+	blocks := int(s.lastRunSize) * runSizeUnit
+	s.packs = make([]inPack, 0, min(blocks+blocks/4+runSizeUnit, maxRunBlocks)) // most runs are about as long as the one before
 	m.show(s)
 	return nil
 }
@@ -111,7 +115,7 @@ func (m *Machine) closeRun(s *shard) {
 	if s.packs == nil {
 		return
 	}
-	s.hadPacks = len(s.packs)
+	s.lastRunSize = uint8(len(s.packs) / runSizeUnit)
 	m.putRun(s.ID, run{First: s.open.first, Segment: s.last, FirstArrivalMs: s.open.arrivalMs, Before: s.open.before, Packs: s.packs})
 	s.dropRun()
 	m.touch(s)

@@ -16,8 +16,11 @@ type shard struct {
 	// Apply's. All that a block in a pack changes is in one cache line.
 	packs []inPack // of its open run; only appended to
 	ShardTally
-	runRecords uint32 // of its open run
-	counted    bool   // its tally is yet to be shown
+	runRecords  uint32 // of its open run
+	counted     bool   // its tally is yet to be shown
+	dirty       bool   // all of it is shown when the batch under way is published
+	stale       bool   // its row is written with the entry that is being applied
+	lastRunSize uint8  // the blocks of its last closed run, divided by runSizeUnit
 
 	// Published, under mu.
 	mu         sync.Mutex
@@ -28,12 +31,8 @@ type shard struct {
 	// Apply's. Every block reads the first two, which prefetchShards expects here.
 	last SegmentID // that holds its last block, zero if it never had one
 	ShardLife
-	open     opening // of its last run, while that is in packs and may get more
-	hadPacks int     // in its last run that was closed
-	movedBy  uint64  // the latest entry that gave it records, as the group counts them
-	dirty    bool    // all of it is shown when the batch under way is published
-	stale    bool    // its row is written with the entry that is being applied
-	seen     bool    // readers find it
+	open    opening // of its last run, while that is in packs and may get more
+	movedBy uint64  // the latest entry that gave it records, as the group counts them
 
 	shownLife            ShardLife // under mu
 	outRecords, outBytes atomic.Uint64

@@ -56,6 +56,7 @@ var stateMachines = map[string][]string{
 	"broker/internal/shardstate":        nil,
 	"broker/internal/staterows":         nil,
 	"broker/internal/tierstate":         nil,
+	"kv/internal/rowform":               nil,
 	"service/sqlsvc/internal/aggregate": nil,
 	"service/sqlsvc/internal/engine":    nil,
 	"service/sqlsvc/internal/expr":      nil,
