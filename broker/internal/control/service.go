@@ -33,6 +33,10 @@ type Config struct {
 
 // Service is safe for concurrent use.
 type Service struct {
+	// PlaceByLoad, if set before the cluster opens, chooses groups for n new shards. usable maps the
+	// groups that can take them to their numbers of shards. If it returns nil, those numbers decide.
+	PlaceByLoad func(usable map[uint32]int, n int) []uint32
+
 	cfg     Config
 	cluster *cluster.Cluster
 	meta    *metadata.Machine
