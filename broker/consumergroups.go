@@ -106,7 +106,7 @@ func (b *Broker) GroupLags() []GroupLag {
 }
 
 // ShardLag returns an upper bound on the records of a shard from a position on, and the age of the
-// first. It fails with CodeUnavailable unless this node leads the shard's group.
+// first. It fails with CodeUnavailable unless this node leads the group, which the shard may have left.
 func (b *Broker) ShardLag(group uint32, id stream.ShardID, next stream.Position) (records uint64, ageMs int64, err error) {
 	return b.coordinator.ShardLag(group, id, next)
 }

@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"context"
-	"hash/fnv"
 	"slices"
 	"strings"
 	"time"
@@ -109,19 +108,6 @@ type groupCall struct {
 	Force  bool                   `json:"Force"`
 }
 
-// coordinatedBy returns the data group whose leader coordinates a consumer group. It is one of the
-// cluster's initial groups, whose number never changes.
-func coordinatedBy(of shardlog.ConsumerGroup, founding uint32) uint32 {
-	h := fnv.New64a()
-	var id [8]byte
-	for i := range id {
-		id[i] = byte(of.Stream >> (56 - 8*i))
-	}
-	_, _ = h.Write(id[:]) // never fails
-	_, _ = h.Write([]byte(of.Name))
-	return 1 + uint32(h.Sum64()%uint64(max(founding, 1)))
-}
-
 // atCoordinator runs a call on a consumer group's coordinator. All such calls are idempotent, so an
 // unknown outcome is reported as retryable.
 func atCoordinator[A any](ctx context.Context, svc *Service, call cluster.Call[groupCall, A], name, group string, c groupCall) (answer A, err error) {
@@ -130,7 +116,7 @@ func atCoordinator[A any](ctx context.Context, svc *Service, call cluster.Call[g
 		return answer, err
 	}
 	c.Of, c.Stream = shardlog.ConsumerGroup{Stream: s.ID, Name: group}, name
-	answer, err = cluster.AtLeader(ctx, svc.cluster, coordinatedBy(c.Of, svc.meta.Founding()), call, c)
+	answer, err = cluster.AtLeader(ctx, svc.cluster, svc.placement(s).groupFor(group), call, c)
 	if stream.CodeOf(err) == stream.CodeNotFound && err.Error() == svc.account.NoStream(name).Error() { // not a missing group
 		switch recreated, unsure := svc.groups.Recreated(ctx, s); {
 		case unsure != nil:
@@ -170,7 +156,7 @@ func (svc *Service) ResetConsumerGroup(ctx context.Context, name, group string, 
 		c.Shards = append(c.Shards, index)
 	}
 	slices.Sort(c.Shards)
-	c.Shards = slices.Compact(c.Shards) // a second move of a shard would be fenced by the first
+	c.Shards = slices.Compact(c.Shards) // a second reset of a shard would be fenced by the first
 	_, err := atCoordinator(ctx, svc, callReset, name, group, c)
 	return err
 }
@@ -187,10 +173,11 @@ func (svc *Service) ConsumerGroups(ctx context.Context, name, after string, limi
 	if err != nil {
 		return nil, false, err
 	}
-	told := make([][]ConsumerGroupInfo, svc.meta.Founding())
+	coordinators := svc.placement(s).groups()
+	told := make([][]ConsumerGroupInfo, len(coordinators))
 	all, ctx := errgroup.WithContext(ctx)
 	for i := range told {
-		c := consumersCall{Group: uint32(i + 1), After: shardlog.ConsumerGroup{Stream: s.ID, Name: after}, Limit: limit + 1}
+		c := consumersCall{Group: coordinators[i], After: shardlog.ConsumerGroup{Stream: s.ID, Name: after}, Limit: limit + 1}
 		all.Go(func() (err error) {
 			told[i], err = cluster.AtLeader(ctx, svc.cluster, c.Group, callConsumers, c)
 			return err

@@ -58,7 +58,7 @@ func (n *node) readersOf(coordinator uint32) *readers {
 		n.t.Fatal("no stream s")
 	}
 	r := &readers{node: n, has: map[string][]HeldLease{}}
-	for i := 0; r.group == "" || coordinatedBy(shardlog.ConsumerGroup{Stream: s.ID, Name: r.group}, n.meta.Founding()) != coordinator; i++ {
+	for i := 0; r.group == "" || n.placement(s).groupFor(r.group) != coordinator; i++ {
 		r.group = fmt.Sprint("readers-", i)
 	}
 	return r
@@ -202,7 +202,7 @@ func TestLateMakingMovesNothing(t *testing.T) {
 	ctx, r := clustertest.Context(t), n.readersOf(1)
 	s, _ := n.meta.Stream("s")
 	late := &session{groupState: &groupState{of: shardlog.ConsumerGroup{Stream: s.ID, Name: r.group}}, svc: n.Service, data: n.groups.Get(1), s: s}
-	seen, err := late.epochs(ctx, late.indexes())
+	seen, err := late.fences(ctx, late.indexes())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -225,7 +225,7 @@ func TestLateMakingSkipsNothingThatWaits(t *testing.T) {
 	ctx := clustertest.Context(t)
 	s, _ := n.meta.Stream("s")
 	c := &session{groupState: &groupState{of: shardlog.ConsumerGroup{Stream: s.ID, Name: n.readersOf(1).group}}, svc: n.Service, data: n.groups.Get(1), s: s}
-	seen, err := c.epochs(ctx, c.indexes())
+	seen, err := c.fences(ctx, c.indexes())
 	if err == nil {
 		_, err = c.create(ctx, "s", stream.From{Kind: stream.TrimHorizon}, seen)
 	}
@@ -283,7 +283,7 @@ func TestResetAwaitsNoElection(t *testing.T) {
 		}
 		defer session.unlock()
 		begun := time.Now()
-		_, err = session.epochs(t.Context(), session.indexes())
+		_, err = session.fences(t.Context(), session.indexes())
 		if took := time.Since(begun); stream.CodeOf(err) != stream.CodeUnavailable || took > 4*time.Second {
 			t.Errorf("got %v after %v, want a retryable error before an election could end", err, took)
 		}

@@ -202,7 +202,7 @@ func (t *session) lease(ctx context.Context, to shardlog.Owner, shards []consume
 		indexes[i], epochs[h.Shard] = h.Shard, h.Epoch
 	}
 	var mu sync.Mutex
-	return atShards(ctx, t.s, indexes, func(ctx context.Context, group uint32, mine []uint32) error {
+	return t.svc.atHeads(ctx, t.s, indexes, func(ctx context.Context, group uint32, mine []uint32) ([]uint32, error) {
 		c := shardlog.LeaseShards{Of: t.of, Owner: to}
 		for _, index := range mine {
 			c.Shards = append(c.Shards, shardlog.ExpectedLease{Shard: index, Epoch: epochs[index]})
@@ -223,7 +223,10 @@ func (t *session) lease(ctx context.Context, to shardlog.Owner, shards []consume
 			}
 			t.learn(p, true)
 		}
-		return err
+		if to.ID != "" { // the member soon asks again, so a move need not hold up the others' heartbeats
+			return nil, err
+		}
+		return leftShards(a.Checkpoints), err
 	})
 }
 
@@ -290,14 +293,14 @@ func (svc *Service) handleReset(ctx context.Context, c groupCall) (cluster.Empty
 	if len(shards) == 0 {
 		shards = t.indexes()
 	}
-	seen, err := t.epochs(ctx, shards)
+	seen, err := t.fences(ctx, shards)
 	if err != nil {
 		return cluster.Empty{}, err
 	}
 	if err := t.nextGeneration(ctx); err != nil {
 		return cluster.Empty{}, err
 	}
-	moved, err := t.move(ctx, shards, c.To, seen)
+	moved, err := t.reset(ctx, c.To, seen)
 	for i := range moved {
 		t.learn(&moved[i], false)
 	}
@@ -315,7 +318,7 @@ func (svc *Service) handleDelete(ctx context.Context, c groupCall) (cluster.Empt
 	if n := t.group.Size(); n > 0 && !c.Force {
 		return cluster.Empty{}, stream.Errorf(stream.CodeInUse, "Consumer group %s still has %d members. Stop them first.", t.of.Name, n)
 	}
-	seen, err := t.epochs(ctx, t.indexes())
+	seen, err := t.fences(ctx, t.indexes())
 	if err != nil {
 		return cluster.Empty{}, err
 	}

@@ -32,6 +32,7 @@ var (
 	callReset       = cluster.Call[groupCall, cluster.Empty]{Name: "consumers.reset", Idempotent: true}
 	callDeleteGroup = cluster.Call[groupCall, cluster.Empty]{Name: "consumers.delete", Idempotent: true}
 	callProgress    = cluster.Call[progressCall, []progress]{Name: "consumers.progress", Idempotent: true}
+	callLag         = cluster.Call[lagCall, []lag]{Name: "consumers.lag", Idempotent: true}
 	callMoveGroups  = cluster.Call[moveCall, []shardlog.CheckpointAnswer]{Name: "consumers.move", Idempotent: true}
 )
 
@@ -46,5 +47,6 @@ func New(groups *shardgroup.Service, reads *fetch.Service) *Service {
 	cluster.Handle(c, callDeleteGroup, svc.handleDelete)
 	cluster.Handle(c, callProgress, svc.handleProgress)
 	cluster.Handle(c, callMoveGroups, svc.handleMove)
+	cluster.Handle(c, callLag, svc.handleLag)
 	return svc
 }

@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -42,7 +41,7 @@ func (svc *Service) coordinate(ctx context.Context, c groupCall, begin *stream.F
 	if err != nil {
 		return nil, err
 	}
-	data := svc.groups.Get(coordinatedBy(c.Of, svc.meta.Founding()))
+	data := svc.groups.Get(svc.placement(s).groupFor(c.Of.Name))
 	if data == nil || !data.Coalescer.Serving() {
 		return nil, cluster.ErrNoLeader
 	}
@@ -188,7 +187,7 @@ func (t *session) findOrCreate(ctx context.Context, name string, begin stream.Fr
 	if err := t.refresh(ctx); err != nil {
 		return shardlog.GroupRecord{}, err
 	}
-	seen, err := t.epochs(ctx, t.indexes())
+	seen, err := t.fences(ctx, t.indexes())
 	if err != nil {
 		return shardlog.GroupRecord{}, err
 	}
@@ -205,22 +204,9 @@ func (t *session) progress(ctx context.Context, shards []uint32) ([]progress, er
 	return t.svc.progress(leaderwait.Brief(ctx), t.s, t.of, shards, false)
 }
 
-// epochs must be called before checkpoints are moved or dropped, and before the log confirms this
-// node's leadership. Any lease granted by a later coordinator then has a higher epoch.
-func (t *session) epochs(ctx context.Context, shards []uint32) (epochs, error) {
-	known, err := t.progress(ctx, shards)
-	seen := epochs{}
-	for _, p := range known {
-		if sh, ok := t.s.Shard(p.Shard); ok {
-			seen[sh.Group] = max(seen[sh.Group], p.Epoch)
-		}
-	}
-	return seen, err
-}
-
 // create creates the consumer group. The checkpoints are written first, so that once the group exists,
 // every shard has its starting position and nothing remains of an earlier group with that name.
-func (t *session) create(ctx context.Context, name string, begin stream.From, seen epochs) (shardlog.GroupRecord, error) {
+func (t *session) create(ctx context.Context, name string, begin stream.From, seen fences) (shardlog.GroupRecord, error) {
 	others, _, err := t.svc.ConsumerGroups(ctx, name, "", MaxConsumerGroups)
 	if err == nil && len(others) == MaxConsumerGroups {
 		err = stream.Errorf(stream.CodeLimitExceeded, "Stream %s has %d consumer groups, which is the limit.", t.svc.account.Realm().Shown(name), MaxConsumerGroups)
@@ -228,7 +214,7 @@ func (t *session) create(ctx context.Context, name string, begin stream.From, se
 	if err != nil {
 		return shardlog.GroupRecord{}, err
 	}
-	if _, err := t.move(ctx, t.indexes(), begin, seen); err != nil { // even to the trim horizon: the new epoch fences a late move
+	if _, err := t.reset(ctx, begin, seen); err != nil { // even to the trim horizon: the new epoch fences a late reset
 		return shardlog.GroupRecord{}, err
 	}
 	a, err := t.data.Coalescer.Do(ctx, shardlog.KeepGroup{Of: t.of, Make: true})
@@ -303,12 +289,4 @@ func (t *session) nextGeneration(ctx context.Context) error {
 	t.record, t.changed = a.Group, false
 	t.rebalances++
 	return nil
-}
-
-// drop deletes the checkpoints that have not been leased since seen was read.
-func (t *session) drop(ctx context.Context, seen epochs) error {
-	return atShards(ctx, t.s, t.indexes(), func(ctx context.Context, group uint32, mine []uint32) error {
-		a, err := t.svc.groups.Do(ctx, group, shardlog.DropCheckpoints{Of: t.of, Shards: mine, Fence: seen.fence(group)}, false)
-		return cmp.Or(err, firstRefusal(a.Checkpoints))
-	})
 }

@@ -31,6 +31,8 @@ func (svc *Service) GroupLags() []GroupLag {
 	ctx, cancel := context.WithTimeout(svc.cluster.Context(), lagTimeout)
 	defer cancel()
 	var out []GroupLag
+	var counts []lagCount
+	listed := map[GroupLag]bool{} // a shard may move between two groups that this node leads
 	for _, g := range svc.groups.All() {
 		if !g.Coalescer.Serving() {
 			continue
@@ -40,8 +42,9 @@ func (svc *Service) GroupLags() []GroupLag {
 			if !ok || p.Finished {
 				return true
 			}
-			if records, ms, err := svc.lagOf(ctx, g, of.Stream, p); err == nil {
-				out = append(out, GroupLag{Stream: s.Name, Group: of.Name, Shard: p.Shard, Records: records, Ms: ms})
+			one := GroupLag{Stream: s.Name, Group: of.Name, Shard: p.Shard}
+			if count, ok := svc.lagAtHead(ctx, g, of, p); ok && !listed[one] {
+				out, counts, listed[one] = append(out, one), append(counts, count), true
 			}
 			return len(out) < maxLags
 		})
@@ -49,7 +52,25 @@ func (svc *Service) GroupLags() []GroupLag {
 			svc.log.Warn("cannot read consumer group checkpoints", "group", g.ID, "error", err)
 		}
 	}
+	svc.addEarlierSpans(svc.cluster.Context(), counts)
+	for i := range out {
+		out[i].Records, out[i].Ms = counts[i].Records, counts[i].Ms
+	}
 	return out
+}
+
+// lagAtHead is lagIn for a checkpoint that a scan has found. It returns false if the shard has left g.
+func (svc *Service) lagAtHead(ctx context.Context, g *shardgroup.Group, of shardlog.ConsumerGroup, p shardlog.Checkpoint) (lagCount, bool) {
+	id := stream.ShardID{Stream: of.Stream, Index: p.Shard}
+	if s, _ := g.Machine.Shard(id); s.History() != nil { // it may have returned since the scan began
+		now, err := readProgress(ctx, g, of, []uint32{p.Shard})
+		if err != nil || now[0].Moved || now[0].Epoch == 0 {
+			return lagCount{}, false
+		}
+		p = now[0].Checkpoint
+	}
+	count, err := svc.lagIn(ctx, g, lagQuery{ID: id, Next: p.Next})
+	return count, err == nil
 }
 
 // ShardLag implements broker.Broker.ShardLag, which documents it.
@@ -60,7 +81,15 @@ func (svc *Service) ShardLag(group uint32, id stream.ShardID, next stream.Positi
 	}
 	ctx, cancel := context.WithTimeout(svc.cluster.Context(), lagTimeout)
 	defer cancel()
-	return svc.lagOf(ctx, g, id.Stream, shardlog.Checkpoint{Shard: id.Index, Next: next})
+	q := lagQuery{ID: id, Next: next}
+	if s, _ := g.Machine.Shard(id); s.Phase == shardlog.Moved { // its history here may be outdated
+		sum, err := svc.lagByMetadata(ctx, q)
+		return sum.Records, sum.Ms, err
+	}
+	count, err := svc.lagIn(ctx, g, q)
+	counts := []lagCount{count}
+	svc.addEarlierSpans(ctx, counts)
+	return counts[0].Records, counts[0].Ms, err
 }
 
 // GroupActivity holds the counters of a consumer group that this node coordinates.
@@ -85,8 +114,12 @@ func (svc *Service) GroupActivities() []GroupActivity {
 // node no longer coordinates.
 func (svc *Service) DropOrphans(ctx context.Context) error {
 	svc.table.sweep(svc.cluster.Elapsed(), func(k *groupState) bool {
-		g := svc.groups.Get(coordinatedBy(k.of, svc.meta.Founding()))
-		if _, exists := svc.meta.StreamByID(k.of.Stream); g == nil || !exists {
+		s, exists := svc.meta.StreamByID(k.of.Stream)
+		if !exists {
+			return false
+		}
+		g := svc.groups.Get(svc.placement(s).groupFor(k.of.Name))
+		if g == nil {
 			return false
 		}
 		leads, term := g.Raft.Leadership()
