@@ -242,10 +242,25 @@ func TestLateStepsOfAMoveChangeNothing(t *testing.T) {
 
 func TestRetentionAndDeletionReachEverySpan(t *testing.T) {
 	t.Parallel()
+	for _, at := range []fault.Point{fault.SpansRetired, fault.SpansDropped} {
+		expireSpansWithACrash(t, at)
+	}
+}
+
+func expireSpansWithACrash(t *testing.T, at fault.Point) {
 	var slept clock
+	var halted atomic.Bool
 	epoch := time.Date(1999, 1, 1, 0, 0, 0, 0, time.UTC)
 	cfg := Config{Now: slept.Now, elapsed: func() time.Duration { return slept.Now().Sub(epoch) }, trimEvery: time.Second, cleanupEvery: time.Second}
-	withMovingShard(t, cfg, func(t *testing.T, m *moving) {
+	halting := cfg
+	halting.fault = func(point string) error {
+		if point != string(at) {
+			return nil
+		}
+		halted.Store(true)
+		return errors.New("crash")
+	}
+	withMovingShard(t, halting, func(t *testing.T, m *moving) {
 		pass := func(d time.Duration) {
 			time.Sleep(2 * time.Second)
 			synctest.Wait()
@@ -261,7 +276,12 @@ func TestRetentionAndDeletionReachEverySpan(t *testing.T) {
 
 		// The first two spans expire, and are dropped ten minutes later.
 		for i, d := range []time.Duration{18*time.Hour + time.Minute, time.Hour} {
-			pass(d)
+			if pass(d); halted.Load() {
+				m.cfg = cfg
+				m.cutPower()
+				m.expect("after the crash", m.readStream("s"), m.want[2:])
+				pass(15 * time.Minute)
+			}
 			if got, want := len(m.shard().History.Spans), 3-2*i; got != want {
 				t.Fatalf("%d spans, want %d", got, want)
 			}
@@ -270,6 +290,9 @@ func TestRetentionAndDeletionReachEverySpan(t *testing.T) {
 			if m.must(err); !p.Expired.Certain {
 				t.Errorf("the expired records are not reported: %+v", p)
 			}
+		}
+		if !halted.Load() {
+			t.Errorf("%s was not reached", at)
 		}
 		m.must(m.DeleteStream(testContext(t), "s", false))
 		m.gone("s")

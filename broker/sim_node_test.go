@@ -85,7 +85,7 @@ func (n *simNode) start(ctx context.Context) error {
 	b, err := Open(ctx, Config{
 		NodeID: n.id, Cluster: simCluster, Found: n.founds, Expect: simVoters, DataGroups: 2, Supports: n.w.upgrade.supports,
 		Now: n.now, elapsed: func() time.Duration { return n.w.now().Sub(n.w.begun) }, trusted: func() bool { return true },
-		trimEvery: time.Second, cleanupEvery: 5 * time.Second, TierLocalBytes: localBytes,
+		trimEvery: time.Second, cleanupEvery: 5 * time.Second, TierLocalBytes: localBytes, fault: n.w.stallMove,
 		TailCacheBytes: 1 << 20, Packing: simPacking[int(n.id[15])%len(simPacking)],
 	}, Deps{Store: v.store, Host: v.host, Keys: n.w.keys, Tier: v.tier, Peers: simPeers{v}, OnCorrupt: v.brokenIn, Logger: n.w.logger.With("node", n.id[15:])})
 	if err != nil {

@@ -38,7 +38,7 @@ const (
 
 // TestSimulation runs whole brokers of three nodes through partitions, power cuts
 // and jumps of their clocks, in simulated time, while records are put and read,
-// streams resharded, and segments expire. RUNNEL_SIM_PARTITIONS and
+// streams resharded, shards moved, and segments expire. RUNNEL_SIM_PARTITIONS and
 // RUNNEL_SIM_POWER_CUTS say how many at least. Package seeded says what RUNNEL_SIM_SEED repeats.
 func TestSimulation(t *testing.T) {
 	partitions, cuts := number(t, "RUNNEL_SIM_PARTITIONS", testenv.Size(10, 30)), number(t, "RUNNEL_SIM_POWER_CUTS", 0)
@@ -104,6 +104,7 @@ type simTally struct {
 	Compared                           int // states of two replicas at the same index
 	Once, Doubted                      int // batches that were stored once; of which that was in doubt
 	Partial                            int // snapshots that were installed and had left out closed segments
+	ShardMoves                         int
 	Forms                              simForms
 }
 
@@ -132,6 +133,7 @@ func (y *simTally) add(o simTally) {
 	y.Once += o.Once
 	y.Doubted += o.Doubted
 	y.Partial += o.Partial
+	y.ShardMoves += o.ShardMoves
 	y.Forms.add(o.Forms)
 }
 
@@ -154,6 +156,9 @@ func (y *simTally) check(t *testing.T) {
 	}
 	if late := y.Histories - y.Ordered; late > 1 && 100*late > y.Histories {
 		t.Errorf("of %d histories of streams %d could not be put in order in time", y.Histories, late)
+	}
+	if y.ShardMoves < y.Partitions/2 {
+		t.Errorf("only %d shards moved amid %d partitions", y.ShardMoves, y.Partitions)
 	}
 	if y.Near < cuts/10 {
 		t.Errorf("only %d times a replica served a subscriber amid %d faults", y.Near, faults)
@@ -187,6 +192,7 @@ type simWorld struct {
 	keys       *keyring.Ring
 	slept      atomic.Int64
 	partial    atomic.Int64
+	shardMoves atomic.Int64
 	history    *simHistory
 	log        simLog
 	logger     *slog.Logger
@@ -252,6 +258,7 @@ func (w *simWorld) run(seed uint64) (simTally, *simHistory, error) {
 			w.load.Go(func() { w.follow(anyReplica) })
 		}
 		w.load.Go(w.change)
+		w.load.Go(w.moveShards)
 		w.load.Go(w.consume)
 		w.load.Go(w.consume)
 		w.load.Go(w.consume)
@@ -277,7 +284,7 @@ func (w *simWorld) run(seed uint64) (simTally, *simHistory, error) {
 	w.tally.Moved, w.tally.Replaced = w.register.moves, w.register.replaced
 	w.tally.Near, w.tally.Partial = w.register.near, int(w.partial.Load())
 	w.tally.Trimmed, w.tally.Compared = w.states.trims, w.states.compared
-	w.tally.Forms = w.register.seenForms()
+	w.tally.Forms, w.tally.ShardMoves = w.register.seenForms(), int(w.shardMoves.Load())
 	w.tally.Once, w.tally.Doubted = w.register.once, w.register.doubted
 	w.tally.Acknowledged, w.tally.Read, w.tally.Changed = w.register.acks, w.register.reads, w.register.changes
 	if err = errors.Join(w.register.errors(), err); err != nil {
@@ -463,7 +470,7 @@ func (w *simWorld) settle() error {
 			return err
 		}
 	}
-	return nil
+	return w.spansVanish()
 }
 
 func (w *simWorld) readEverything() error {

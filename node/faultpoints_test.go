@@ -70,6 +70,8 @@ var elsewhere = map[fault.Point]string{
 
 	fault.ExpireShards:   "TestCrashWhileShardsAreForgotten in broker: a shard expires after a day",
 	fault.ExpireRecorded: "TestCrashWhileShardsAreForgotten in broker",
+	fault.SpansRetired:   "TestRetentionAndDeletionReachEverySpan in broker",
+	fault.SpansDropped:   "TestRetentionAndDeletionReachEverySpan in broker",
 
 	fault.TierClosed:    "TestCrashAtEveryTierStep in broker",
 	fault.TierAnnounced: "TestCrashAtEveryTierStep in broker",
@@ -117,6 +119,7 @@ func TestFaultPoints(t *testing.T) {
 	}
 	for name, scene := range map[string]func(*testing.T, bool){
 		"transfers": crashInTransfers, "rebuilds": crashInRebuilds, "drains": crashInDrains, "operations": crashInOperations,
+		"moves": crashInMoves,
 	} {
 		scenes[name] = func(t *testing.T) { scene(t, false) }
 		scenes[name+" in the other role"] = func(t *testing.T) { scene(t, true) }

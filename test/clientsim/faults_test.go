@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 	"github.com/runnel-io/runnel/internal/testkit/simcluster"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/stream"
@@ -38,6 +39,7 @@ var faults = []fault{
 func (w *world) causeFaults() error {
 	for _, i := range w.rng.Perm(len(faults)) {
 		f, harmed := faults[i], w.fabric.Harmed()
+		w.moveShards()
 		w.note("fault: %s", f.name)
 		if err := f.cause(w); err != nil {
 			return fmt.Errorf("%s: %w", f.name, err)
@@ -110,6 +112,19 @@ func (w *world) reshard(deadline time.Time) {
 	w.note("reshard from %d to %d: %v", info.OpenShards, target, err)
 	if err == nil {
 		w.count("reshards")
+	}
+}
+
+// moveShards moves shards of both streams to other groups. Soon after a fault, that may fail.
+func (w *world) moveShards() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	for _, name := range []string{w.orders.name, w.jobs.name} {
+		n, err := clustertest.MoveSome(ctx, pick(w.rng, w.servers...).node.Broker(), w.rng, name, 2)
+		w.note("%d shards of %s moved: %v", n, name, err)
+		if n > 0 {
+			w.count("moves")
+		}
 	}
 }
 

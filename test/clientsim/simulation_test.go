@@ -61,7 +61,7 @@ func TestSimulation(t *testing.T) {
 func checkEffects(t *testing.T, total tally, worlds int) {
 	perTenWorlds := tally{
 		"records stored": 10_000, "records resent": 1000, "records rejected": 3, "unknown outcomes": 10,
-		"reshards": 10, "nodes lost for good": 2,
+		"reshards": 10, "moves": 30, "nodes lost for good": 2,
 		"handler failures": 50, "handler panics": 50, "handlers canceled": 4, "records handled again": 4,
 		"expiry reports of followers": 5, "followers ended by a deletion": 10,
 		"expiry reports of consumers": 5, "consumers ended by a deletion": 5,

@@ -63,6 +63,7 @@ func (c *cluster) round(rng *rand.Rand) {
 			return err
 		})
 	}
+	c.moveShards(rng, survivors[0])
 	victim.kill(rng, rng.IntN(101))
 	if rng.IntN(3) == 0 {
 		c.replace(victim)
