@@ -397,7 +397,11 @@ func (svc *Service) recordRead(r shardgroup.ShardRef, g *shardgroup.Group, req R
 		}
 	}
 	g.Machine.Served(r.Shard.ID, records, bytes)
-	svc.throttle.RecordLag(r.Shard.ID, p.MillisBehind)
+	behindMs := p.MillisBehind
+	if r.Shard.GroupAt(p.Next) != g.ID {
+		behindMs = 0 // the reader continues in another group, whose leader reports its age
+	}
+	svc.throttle.RecordRead(r.Shard.ID, records, bytes, behindMs)
 }
 
 func childShards(s *metadata.Stream, index uint32) []stream.ChildShard {

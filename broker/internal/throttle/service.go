@@ -32,13 +32,14 @@ func (svc *Service) Enabled() bool { return svc.enabled }
 // ChargeWrite charges the records with the indexes in which, in order, and returns how many the
 // quota admits. If whole is set it admits all or none. The caller checks Enabled first.
 func (svc *Service) ChargeWrite(now time.Time, sh *metadata.Shard, g *shardgroup.Group, records []stream.PutRecord, which []int32, whole bool) int {
-	return svc.shards.get(sh.ID).chargeWrite(now, svc.openedUnderThisLeader(sh, g), records, which, whole)
+	return svc.shards.get(sh.ID).chargeWrite(now, svc.startsFull(sh, g), records, which, whole)
 }
 
-// openedUnderThisLeader reports whether a shard was opened since this node became its group's leader.
-// If not, the node does not know what was granted before, and starts with half-full buckets.
-func (svc *Service) openedUnderThisLeader(sh *metadata.Shard, g *shardgroup.Group) bool {
-	return sh.OpenedMs >= max(svc.startMs, g.Coalescer.SinceMs())
+// startsFull reports whether a shard's buckets on this node start full. They do if it was opened since the
+// node became its group's leader. Otherwise the node does not know what was granted before, and starts
+// with half. Shards that have moved are exempt, because a move must not throttle a client within its quota.
+func (svc *Service) startsFull(sh *metadata.Shard, g *shardgroup.Group) bool {
+	return sh.History != nil || sh.MovingTo != 0 || sh.OpenedMs >= max(svc.startMs, g.Coalescer.SinceMs())
 }
 
 // ChargeIterator charges the creation of an iterator, or returns a throttling error.
@@ -46,7 +47,7 @@ func (svc *Service) ChargeIterator(r shardgroup.ShardRef, g *shardgroup.Group) e
 	if !svc.enabled || r.Shard.Phase == metadata.Closed {
 		return nil // the limit applies to open shards only
 	}
-	if svc.shards.get(r.Shard.ID).takeIterator(svc.cluster.Now(), svc.openedUnderThisLeader(r.Shard, g)) {
+	if svc.shards.get(r.Shard.ID).takeIterator(svc.cluster.Now(), svc.startsFull(r.Shard, g)) {
 		return nil
 	}
 	return svc.account.ShardRateExceeded(r.Shard.ID.Index, r.Stream.Name)
@@ -58,7 +59,7 @@ func (svc *Service) ChargeRead(r shardgroup.ShardRef, g *shardgroup.Group) error
 		return nil
 	}
 	rt := svc.shards.get(r.Shard.ID)
-	if rt.takeRead(svc.cluster.Now(), svc.openedUnderThisLeader(r.Shard, g)) {
+	if rt.takeRead(svc.cluster.Now(), svc.startsFull(r.Shard, g)) {
 		return nil
 	}
 	rt.readThrottles.Add(1)
@@ -72,16 +73,21 @@ func (svc *Service) PayRead(r shardgroup.ShardRef, bytes int) {
 	}
 }
 
-// RecordLag records how far behind the latest read of a shard was.
-func (svc *Service) RecordLag(id stream.ShardID, ms int64) {
-	svc.shards.get(id).readBehind(ms, svc.cluster.Elapsed())
+// RecordRead counts a read that this node has served, and records how far behind it was. The counts
+// cover all groups of the shard, and do not fall when the node gives up one of them.
+func (svc *Service) RecordRead(id stream.ShardID, records, bytes int, behindMs int64) {
+	rt := svc.shards.get(id)
+	rt.outRecords.Add(uint64(records))
+	rt.outBytes.Add(uint64(bytes))
+	rt.readBehind(behindMs, svc.cluster.Elapsed())
 }
 
-// AddStats fills in the throttle counts and the iterator age of the shard that stats names.
+// AddStats fills in the read and throttle counts and the iterator age of the shard that stats names.
 func (svc *Service) AddStats(stats *stream.ShardStats) {
 	if v, ok := svc.shards.m.Load(stats.ID); ok {
 		rt := v.(*shardState)
 		stats.WriteThrottles, stats.ReadThrottles = rt.writeThrottles.Load(), rt.readThrottles.Load()
+		stats.OutRecords, stats.OutBytes = rt.outRecords.Load(), rt.outBytes.Load()
 		stats.ReadDelayMs = time.Duration(rt.readDelay.Load()).Milliseconds()
 		stats.IteratorAgeMs = rt.behindMs(svc.cluster.Elapsed())
 	}

@@ -15,6 +15,8 @@ type shardTable struct{ m sync.Map }
 
 // shardState is the run-time state of one shard.
 type shardState struct {
+	outRecords     atomic.Uint64
+	outBytes       atomic.Uint64
 	writeThrottles atomic.Uint64
 	readThrottles  atomic.Uint64
 	readDelay      atomic.Int64 // nanoseconds that subscriptions had to wait
