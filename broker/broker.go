@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/balance"
 	"github.com/runnel-io/runnel/broker/internal/capping"
 	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/internal/coordinator"
@@ -42,6 +43,7 @@ type Broker struct {
 	throttle    *throttle.Service
 	keys        *encryption.Service
 	control     *control.Service
+	balance     *balance.Service
 	caps        *capping.Service
 	ingest      *ingest.Service
 	fetch       *fetch.Service
@@ -79,6 +81,7 @@ func Open(ctx context.Context, cfg Config, deps Deps) (*Broker, error) {
 	b.cluster.Go(func() { deliveries.New(b.cluster, b.control, b.coordinator).Run(running) })
 	if !b.cluster.Standalone() {
 		b.cluster.Go(func() { b.controller.Run(running) })
+		b.cluster.Go(func() { b.balance.Run(running) })
 	}
 	return b, nil
 }
@@ -90,7 +93,7 @@ func assemble(cfg Config, deps Deps) *Broker {
 		account: metadata.Account{ID: cfg.Account, Region: cfg.Region},
 	}
 	b.meta = metadata.New(metadata.Config{Account: b.account, Logger: b.log, Changed: func(ids []stream.StreamID) { b.control.Wake(ids) }})
-	b.cluster = cluster.New(cfg.cluster(), cluster.Deps{
+	b.cluster = cluster.New(cfg.cluster(deps.Tier != nil), cluster.Deps{
 		Store: deps.Store, Host: deps.Host, Metadata: b.meta, Peers: callsOver(deps.Peers), Logger: b.log,
 		Exited:          deps.Ended,
 		ReleaseMetadata: func(ctx context.Context) error { return b.repair.ReleaseMetadata(ctx) },
@@ -114,6 +117,7 @@ func assemble(cfg Config, deps Deps) *Broker {
 		Quotas: cfg.Quotas, ShardLimit: cfg.ShardLimit, LifecycleDelay: cfg.LifecycleDelay, AwaitChanges: cfg.AwaitChanges,
 		ScaleEvery: cfg.scaleEvery, Fault: cfg.fault,
 	})
+	b.balance = balance.New(b.groups, b.control, b.controller, cfg.ManualBalance)
 	b.caps = capping.New(b.groups, b.control)
 	b.ingest = ingest.New(b.groups, b.throttle, b.keys, ingest.Config{
 		InFlightBytes: cfg.InFlightBytes, ParkedBytes: cfg.ParkedBytes, ReshardTimeout: cfg.reshardTimeout, Caps: b.caps,

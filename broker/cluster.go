@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/balance"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/cluster/controller"
@@ -42,6 +43,12 @@ type MemberStatus = controller.MemberStatus
 
 // PlacementStatus is a group's assigned and actual membership.
 type PlacementStatus = controller.PlacementStatus
+
+// BalanceReport says how the load is spread over the nodes, and which moves are planned.
+type BalanceReport = balance.Report
+
+// Balancer returns the part of the broker that spreads load over the nodes of a cluster.
+func (b *Broker) Balancer() *balance.Service { return b.balance }
 
 // KnownFor returns an upper bound on how stale this node's metadata is.
 func (b *Broker) KnownFor() time.Duration {

@@ -38,8 +38,8 @@ type Config struct {
 	AwaitChanges bool
 	// ShardLimit is how many shards the account may have; 20,000.
 	ShardLimit int
-	// DataGroups is how many data groups a new cluster gets: one, or two with
-	// more than two cores. It is fixed at bootstrap.
+	// DataGroups is how many data groups a new cluster gets: DefaultGroupsPerNode. A cluster adds
+	// more as nodes join; a standalone node never does.
 	DataGroups int
 
 	// The fields below apply only to a node that has peers.
@@ -56,6 +56,12 @@ type Config struct {
 	// ExpectUnknown, the node fails instead of resuming an unfinished bootstrap.
 	Expect       int
 	ReplaceAfter time.Duration // a node lost for longer is replaced; 0 = never
+	// GroupsPerNode is how many groups of shards this node should lead, which also sets its share of
+	// the replicas and of the load. The default is the founding node's DataGroups / Expect.
+	GroupsPerNode int
+	// ManualBalance keeps this node from balancing by load while it leads the metadata, whatever the
+	// cluster's switch says. It is for tests that place shards themselves; set it on every node.
+	ManualBalance bool
 	// Supports is the newest format version that this node can use;
 	// metadata.ProgramVersion.
 	Supports uint32
@@ -150,6 +156,16 @@ const (
 	mib               = 1 << 20
 )
 
+// DefaultGroupsPerNode returns how many write pipelines suit this machine: one for up to two cores,
+// and otherwise one for every four cores, from two to eight.
+func DefaultGroupsPerNode() int {
+	cores := runtime.GOMAXPROCS(0) // which follows the quota of a container
+	if cores <= 2 {
+		return 1
+	}
+	return min(max(cores/4, 2), 8)
+}
+
 func (c Config) withDefaults() Config {
 	if c.Account == "" {
 		c.Account = defaultAccount
@@ -161,10 +177,7 @@ func (c Config) withDefaults() Config {
 		c.ShardLimit = defaultShardLimit
 	}
 	if c.DataGroups == 0 {
-		c.DataGroups = 1
-		if runtime.GOMAXPROCS(0) > 2 { // which follows the quota of a container
-			c.DataGroups = 2
-		}
+		c.DataGroups = DefaultGroupsPerNode()
 	}
 	if c.TailCacheBytes == 0 {
 		c.TailCacheBytes = 64 * mib
@@ -196,7 +209,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-func (c Config) cluster() cluster.Config {
+func (c Config) cluster(tiered bool) cluster.Config {
 	a := c.Advertised
 	return cluster.Config{
 		Self: metadata.Node{
@@ -204,7 +217,7 @@ func (c Config) cluster() cluster.Config {
 			CertName: c.CertName, Supports: c.Supports, Start: c.Start,
 		},
 		Bootstrap: c.Found, ClusterID: c.Cluster, DataGroups: c.DataGroups, Replication: c.Replication, Expect: c.Expect, ReplaceAfter: c.ReplaceAfter,
-		LeaderTimeout: c.LeaderTimeout, Now: c.Now, Elapsed: c.elapsed,
+		LeaderTimeout: c.LeaderTimeout, Now: c.Now, Elapsed: c.elapsed, GroupsPerNode: c.GroupsPerNode, Tiered: tiered,
 	}
 }
 
@@ -230,6 +243,7 @@ func (c Config) validate() error {
 	bad(c.LifecycleDelay < 0, "lifecycle delay %v is negative", c.LifecycleDelay)
 	bad(c.ShardLimit < 0, "shard limit %d is negative", c.ShardLimit)
 	bad(c.DataGroups < 1, "the number of data groups must be at least 1, got %d", c.DataGroups)
+	bad(c.GroupsPerNode < 0, "the number of groups per node, %d, is negative", c.GroupsPerNode)
 	bad(c.InFlightBytes < 0 || c.ParkedBytes < 0 || c.TailCacheBytes < 0 || c.TierLocalBytes < 0, "a byte budget is negative")
 	bad(c.TierLocalAge < 0, "the local age %v of tiered storage is negative", c.TierLocalAge)
 	return errors.Join(errs...)

@@ -30,6 +30,11 @@ type Config struct {
 	Expect       int           // nodes to wait for before the cluster forms, or ExpectUnknown; 1
 	ReplaceAfter time.Duration // a node that is unreachable for longer is replaced; never
 
+	// GroupsPerNode is how many groups of shards this node should lead; as many as a founding node.
+	GroupsPerNode int
+	// Tiered says that the node frees space by evicting records, so a well-filled disk is normal.
+	Tiered bool
+
 	// LeaderTimeout is how long a call waits for its group to have a leader; 8 s. See Retry.
 	LeaderTimeout time.Duration
 	// Now is the wall clock; time.Now.

@@ -19,6 +19,11 @@ type NodeStatus struct {
 	Ready     string        `json:"Ready"` // why it does not serve, or ""
 	Full      bool          `json:"Full"`  // its disk is too full for records
 	Groups    []GroupReport `json:"Groups"`
+
+	// Older releases omit and ignore these. A node with tiered storage does not report its disk.
+	GroupsPerNode  int   `json:"GroupsPerNode,omitempty"`
+	DiskUsedBytes  int64 `json:"DiskUsedBytes,omitempty"`
+	DiskTotalBytes int64 `json:"DiskTotalBytes,omitempty"`
 }
 
 // GroupReport is the state of one replica.
@@ -35,6 +40,7 @@ type GroupReport struct {
 	Receiving   bool             `json:"Receiving"`   // a snapshot is arriving
 	Quarantined string           `json:"Quarantined"` // why, "" if it is not
 	Mark        Mark             `json:"Mark"`
+	StoredBytes int64            `json:"StoredBytes,omitempty"` // of a group of shards, from its leader
 }
 
 // Group returns the report of one group.
@@ -53,11 +59,18 @@ func (c *Cluster) handleStatus(context.Context, Empty) (NodeStatus, error) {
 		s.Ready = err.Error()
 	}
 	s.Full = c.health.Disks().Full() || errors.Is(c.deps.Store.CheckWritable(0), storage.ErrDiskFull)
+	s.GroupsPerNode = c.cfg.GroupsPerNode
+	if free, total, _, err := c.deps.Store.Space(); err == nil && !c.cfg.Tiered {
+		s.DiskUsedBytes, s.DiskTotalBytes = int64(total-min(free, total)), int64(total)
+	}
 	s.Groups = append(s.Groups, report(c.metaGroup()))
 	for _, g := range c.Replicas() {
 		r := report(g.Raft)
 		if m, ok := g.Machine.(interface{ Mark() Mark }); ok {
 			r.Mark = m.Mark()
+		}
+		if state, ok := g.State.(interface{ StoredBytes() int64 }); ok && r.State == "leader" {
+			r.StoredBytes = state.StoredBytes()
 		}
 		s.Groups = append(s.Groups, r)
 	}

@@ -105,7 +105,7 @@ func pairs(f fleet, members []string) int {
 func fewestPairs(f fleet, n int) int {
 	var members []string
 	for range n {
-		id, ok := f.spare(members, nil)
+		id, ok := f.spare(members, nil, 0)
 		if !ok {
 			break
 		}

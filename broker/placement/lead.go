@@ -1,6 +1,10 @@
 package placement
 
-import "slices"
+import (
+	"cmp"
+	"math"
+	"slices"
+)
 
 // Lead finds one leadership to hand over. Those of draining nodes, and of
 // nodes that are no longer meant to be replicas, go first; then the numbers
@@ -16,8 +20,15 @@ import "slices"
 func Lead(
 	all []Replicas, leaders map[uint32]string, nodes []Node, caughtUp func(group uint32, node string) bool,
 ) (group uint32, to string, ok bool) {
+	return Sizes{}.Lead(all, leaders, nodes, caughtUp)
+}
+
+// Lead makes the numbers of leaders proportional to the weights.
+func (z Sizes) Lead(
+	all []Replicas, leaders map[uint32]string, nodes []Node, caughtUp func(group uint32, node string) bool,
+) (group uint32, to string, ok bool) {
 	f := survey(nodes)
-	c := court{led: make(map[string]int), heirs: make(map[string][]claim)}
+	c := court{sizes: z, led: make(map[string]int), heirs: make(map[string][]claim)}
 	var leaving []claim
 	for _, g := range inOrder(all) {
 		leader := leaders[g.Group]
@@ -60,16 +71,21 @@ func (f fleet) claims(g Replicas, leader string, caughtUp func(uint32, string) b
 
 // court knows who leads how much, and who could follow whom.
 type court struct {
+	sizes Sizes
 	led   map[string]int
 	heirs map[string][]claim // by the present leader, in order of groups and names
 }
+
+// lastCost returns the cost of the last group that a node leads, and nextCost that of one more.
+func (c court) lastCost(node string) float64 { return c.sizes.Cost(node, c.led[node]) }
+func (c court) nextCost(node string) float64 { return c.sizes.Cost(node, c.led[node]+1) }
 
 // lightest is, of the claims to the first group, that of the node which leads
 // the least.
 func (c court) lightest(claims []claim) claim {
 	best := claims[0]
 	for _, other := range claims[1:] {
-		if other.group == best.group && c.led[other.node] < c.led[best.node] {
+		if other.group == best.group && c.nextCost(other.node) < c.nextCost(best.node) {
 			best = other
 		}
 	}
@@ -81,11 +97,23 @@ func (c court) lightest(claims []claim) claim {
 // greatest. After it the way is one step shorter or, if it was the only one,
 // the numbers are more even. Other steps of the way are not disturbed: each
 // is about a group that another node leads.
+//
+// The most burdened nodes go first. With unequal weights a step in the middle of a way can make the
+// numbers worse for a moment, and in any other order the next step could reverse it.
 func (c court) shortest(active []string) (claim, bool) {
 	var best way
-	for _, from := range active {
+	floor := math.Inf(1) // a node below it has no way, or a less urgent one than best
+	for _, id := range active {
+		floor = min(floor, c.nextCost(id))
+	}
+	sources := slices.DeleteFunc(slices.Clone(active), func(id string) bool { return c.lastCost(id) <= floor })
+	slices.SortStableFunc(sources, func(a, b string) int { return cmp.Compare(c.lastCost(b), c.lastCost(a)) })
+	for _, from := range sources {
+		if c.lastCost(from) < floor {
+			break
+		}
 		if w, ok := c.search(from); ok && (best.steps == 0 || w.before(best)) {
-			best = w
+			best, floor = w, c.lastCost(from)
 		}
 	}
 	return best.last, best.steps > 0
@@ -95,7 +123,7 @@ func (c court) shortest(active []string) (claim, bool) {
 type way struct {
 	last  claim
 	steps int
-	gap   int
+	gap   float64
 }
 
 func (w way) before(o way) bool {
@@ -116,8 +144,8 @@ func (c court) search(from string) (way, bool) {
 				}
 				seen[to.node] = true
 				next = append(next, to.node)
-				w := way{last: to, steps: steps, gap: c.led[from] - c.led[to.node]}
-				if w.gap > 1 && w.gap > best.gap {
+				w := way{last: to, steps: steps, gap: c.lastCost(from) - c.nextCost(to.node)}
+				if w.gap > best.gap {
 					best = w
 				}
 			}

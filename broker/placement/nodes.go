@@ -48,6 +48,9 @@ type Replicas struct {
 type fleet struct {
 	nodes  map[string]Node
 	active []string // sorted
+
+	Sizes
+	meanFill float64 // the used fraction of all active nodes' disks
 }
 
 func survey(nodes []Node) fleet {
@@ -130,7 +133,7 @@ func (f fleet) crowding(members []string, from, to string) int {
 }
 
 // spare is the active node that a group had best add, if there is one.
-func (f fleet) spare(members []string, load map[string]int) (string, bool) {
+func (f fleet) spare(members []string, load map[string]int, bytes int64) (string, bool) {
 	stay := f.healthy(members)
 	var free []string
 	for _, id := range f.active {
@@ -144,7 +147,8 @@ func (f fleet) spare(members []string, load map[string]int) (string, bool) {
 	return slices.MinFunc(free, func(a, b string) int {
 		return cmp.Or(
 			cmp.Compare(f.neighbours(a, stay), f.neighbours(b, stay)),
-			cmp.Compare(load[a], load[b]),
+			cmp.Compare(f.overflow(a, bytes), f.overflow(b, bytes)),
+			cmp.Compare(f.Cost(a, load[a]+1), f.Cost(b, load[b]+1)),
 			cmp.Compare(a, b),
 		)
 	}), true

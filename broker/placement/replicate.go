@@ -24,11 +24,16 @@ import "fmt"
 // asks with the voters that the group's log has where these are not yet what
 // was wanted.
 func Replicate(g Replicas, all []Replicas, nodes []Node, rf int, fewer bool) (want []string, why string) {
+	return Sizes{}.Replicate(g, all, nodes, rf, fewer)
+}
+
+// Replicate prefers, within the best zone, nodes that have room for the group.
+func (z Sizes) Replicate(g Replicas, all []Replicas, nodes []Node, rf int, fewer bool) (want []string, why string) {
 	now := tidy(g.Nodes)
 	if rf < 1 {
 		return now, ""
 	}
-	f := survey(nodes)
+	f := z.survey(nodes)
 	var others []Replicas
 	for _, o := range all {
 		if o.Group != g.Group {
@@ -41,6 +46,7 @@ func Replicate(g Replicas, all []Replicas, nodes []Node, rf int, fewer bool) (wa
 		least: min(rf, len(f.active)),
 		most:  rf,
 		fewer: fewer,
+		bytes: z.Bytes[g.Group],
 	}
 	want, why = p.next(now)
 	if why == "" && len(want) < rf {
@@ -55,6 +61,7 @@ type plan struct {
 	load        map[string]int // replicas of other groups on each node
 	least, most int            // members; fewer than least are made up, more than most given up
 	fewer       bool
+	bytes       int64 // of one replica
 }
 
 // next is one step towards the plan, or members as they are.
@@ -79,7 +86,7 @@ func (p plan) next(members []string) (want []string, why string) {
 
 func (p plan) heal(members []string, bad string) (want []string, why string) {
 	state := p.state(bad)
-	if to, ok := p.spare(members, p.load); ok {
+	if to, ok := p.spare(members, p.load, p.bytes); ok {
 		return with(without(members, bad), to), fmt.Sprintf("%s replaces %s, which is %s", to, bad, state)
 	}
 	expendable := state == Removed || p.fewer && len(p.healthy(members)) > 0
@@ -93,7 +100,7 @@ func (p plan) grow(members []string) (want []string, why string) {
 	if len(members) >= p.least {
 		return members, ""
 	}
-	to, ok := p.spare(members, p.load)
+	to, ok := p.spare(members, p.load, p.bytes)
 	if !ok {
 		return members, ""
 	}

@@ -160,7 +160,7 @@ func TestReplicateSpreadsOverZones(t *testing.T) {
 		for _, g := range all {
 			best := pairs(f, g.Nodes[:1])
 			for members := g.Nodes[:1]; len(members) < len(g.Nodes); best = pairs(f, members) {
-				id, _ := f.spare(members, nil)
+				id, _ := f.spare(members, nil, 0)
 				members = append(slices.Clone(members), id)
 			}
 			if got := pairs(f, g.Nodes); got > best {

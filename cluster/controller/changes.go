@@ -109,7 +109,7 @@ func (ctl *Controller) snapshot(ctx context.Context) (clusterView, []placement.R
 	var all []placement.Replicas
 	for id := uint32(0); id <= ctl.meta.Founded(); id++ {
 		r := placement.Replicas{Group: id, Nodes: slices.Clone(t.Replicas(id))}
-		if _, lead, ok := leaderOf(s.status, id); ok {
+		if _, lead, ok := s.leaderOf(id); ok {
 			for _, m := range lead.Members {
 				if (m.Voter || id != raftlog.MetadataGroup) && !slices.Contains(r.Nodes, m.Node) {
 					r.Nodes = append(r.Nodes, m.Node)
@@ -205,7 +205,7 @@ func (s *clusterView) canReplace(node, with string) error {
 // rebuildReplica removes a replica from its group and erases it. The controller then adds it again.
 func (ctl *Controller) rebuildReplica(ctx context.Context, c Change) error {
 	s, _ := ctl.snapshot(ctx)
-	leader, lead, ok := leaderOf(s.status, c.Group)
+	leader, lead, ok := s.leaderOf(c.Group)
 	switch {
 	case c.Group == raftlog.MetadataGroup:
 		return stream.Errorf(stream.CodeInvalidArgument, "a metadata replica cannot be repaired in place; a corrupt one is rebuilt when its node starts")

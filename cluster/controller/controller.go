@@ -6,11 +6,13 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/placement"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/layout"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/raftlog"
 )
@@ -43,6 +45,13 @@ type Controller struct {
 
 	// hasMajority is when each new group was first seen with a majority of its voters. Only Run uses it.
 	hasMajority map[uint32]time.Time
+	// skipDelay is set after a move that cost so little that the next need not wait. Only Run uses it.
+	skipDelay bool
+	// transferred is when duringCopy last moved a leader. Only Run uses it.
+	transferred time.Time
+
+	layout    atomic.Pointer[layout.Layout]
+	suggested atomic.Pointer[[]layout.Step]
 
 	mu           sync.Mutex
 	seen         map[string]time.Time // when each node last responded
@@ -50,6 +59,7 @@ type Controller struct {
 	balanceUntil time.Time            // until then, rebalanceDelay does not apply
 	notes        []string             // of the last pass
 	pending      []string             // of the pass under way
+	announced    string               // by the load balancer
 	stalled      map[replica]stall
 	held         map[replica]bool // being rebuilt, so not to be added yet
 }
@@ -109,6 +119,9 @@ func (ctl *Controller) ofKind(groups []placement.Replicas, kind uint8) []placeme
 func (ctl *Controller) pendingWork() []string {
 	ctl.mu.Lock()
 	defer ctl.mu.Unlock()
+	if ctl.announced != "" {
+		return append(slices.Clone(ctl.notes), ctl.announced)
+	}
 	return slices.Clone(ctl.notes)
 }
 
@@ -178,6 +191,9 @@ func (ctl *Controller) reset() {
 	defer ctl.mu.Unlock()
 	ctl.seen, ctl.notes, ctl.stalled, ctl.moved = nil, nil, nil, time.Now()
 	clear(ctl.hasMajority)
+	ctl.skipDelay = false
+	ctl.layout.Store(nil)
+	ctl.suggested.Store(nil)
 }
 
 // clusterView is the cluster at one moment.
@@ -186,6 +202,9 @@ type clusterView struct {
 	status   map[string]cluster.NodeStatus
 	nodes    []placement.Node
 	groups   []placement.Replicas // the data groups that have been created
+	active   map[string]bool
+	leaders  map[uint32]string // set by index
+	sizes    placement.Sizes   // set by index
 }
 
 // reconcile makes one pass over the cluster, takes one step for each deviation from the desired state,
@@ -194,6 +213,7 @@ func (ctl *Controller) reconcile(ctx context.Context) (busy bool) {
 	t := ctl.meta.Topology()
 	s := clusterView{topology: t, status: ctl.cluster.Survey(ctx, t)}
 	ctl.classifyNodes(&s)
+	s.index()
 	for id := uint32(1); id <= ctl.meta.Founded(); id++ {
 		if ctl.meta.Bootstrapped(id) {
 			s.groups = append(s.groups, placement.Replicas{Group: id, Nodes: t.Replicas(id)})
@@ -213,14 +233,20 @@ func (ctl *Controller) reconcile(ctx context.Context) (busy bool) {
 	busy = ctl.reassignUncreated(ctx, s) || busy
 	if !busy {
 		busy = ctl.form(ctx, s) || ctl.grow(ctx, s)
+	} else if brief, copying := ctl.changes(s); brief == "" && copying != "" {
+		ctl.duringCopy(ctx, s)
 	}
+	ctl.publishLayout(s)
 	ctl.mu.Lock()
 	if busy {
 		ctl.moved = time.Now()
 	}
-	idle := time.Since(ctl.moved) >= rebalanceDelay || time.Now().Before(ctl.balanceUntil)
+	idle := ctl.skipDelay || time.Since(ctl.moved) >= rebalanceDelay || time.Now().Before(ctl.balanceUntil)
 	ctl.notes, ctl.pending = ctl.pending, nil
 	ctl.mu.Unlock()
+	if steps := ctl.suggested.Swap(nil); steps != nil && !busy && ctl.takeSuggested(ctx, s, *steps) {
+		return true
+	}
 	if !busy && idle && t.Formed {
 		ctl.rebalance(ctx, s)
 	}
@@ -235,6 +261,7 @@ func (ctl *Controller) classifyNodes(s *clusterView) {
 		ctl.seen = make(map[string]time.Time)
 	}
 	now := time.Now()
+	s.active = map[string]bool{}
 	for _, n := range s.topology.Nodes {
 		if _, reached := s.status[n.ID]; reached || ctl.seen[n.ID].IsZero() {
 			ctl.seen[n.ID] = now
@@ -250,5 +277,6 @@ func (ctl *Controller) classifyNodes(s *clusterView) {
 			one.State = placement.Draining
 		}
 		s.nodes = append(s.nodes, one)
+		s.active[n.ID] = one.State == placement.Active
 	}
 }

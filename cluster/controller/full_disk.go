@@ -15,6 +15,9 @@ func (ctl *Controller) relieveFullDisks(ctx context.Context, s clusterView) (bus
 		groups = append(groups, g.Group)
 	}
 	for _, id := range groups {
+		if leader, _, _ := s.leaderOf(id); !s.status[leader].Full {
+			continue
+		}
 		if to, ok := successor(s.status, id); ok {
 			busy = ctl.applyMemberChange(ctx, s, memberCall{Group: id, Action: memberTransfer, Node: to})
 		}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -50,20 +51,24 @@ func (ctl *Controller) canCreate(s clusterView, node string) bool {
 	return false
 }
 
-// leastLoaded is the active node in reach that has the fewest replicas of a kind, "" if there
-// is none.
+// leastLoaded returns the active, reachable node that most needs a group of a kind to lead, and then
+// a replica. It returns "" if there is none.
 func (ctl *Controller) leastLoaded(s clusterView, kind uint8) (home string) {
-	load := map[string]int{}
+	leads, holds := map[string]int{}, map[string]int{}
 	for _, g := range ctl.ofKind(s.groups, kind) {
+		leads[s.leaders[g.Group]]++
 		for _, n := range g.Nodes {
-			load[n]++
+			holds[n]++
 		}
+	}
+	compare := func(count map[string]int, a, b string) int {
+		return cmp.Compare(s.sizes.Cost(a, count[a]+1), s.sizes.Cost(b, count[b]+1))
 	}
 	for _, n := range s.nodes {
 		if _, reached := s.status[n.ID]; n.State != placement.Active || !reached {
 			continue
 		}
-		if home == "" || load[n.ID] < load[home] {
+		if home == "" || cmp.Or(compare(leads, n.ID, home), compare(holds, n.ID, home)) < 0 {
 			home = n.ID
 		}
 	}

@@ -75,7 +75,7 @@ func (ctl *Controller) handleChangeMember(ctx context.Context, c memberCall) (cl
 // applyMemberChange attempts a membership change. It always returns true, meaning that the pass found
 // work.
 func (ctl *Controller) applyMemberChange(ctx context.Context, s clusterView, c memberCall) bool {
-	leader, _, ok := leaderOf(s.status, c.Group)
+	leader, _, ok := s.leaderOf(c.Group)
 	if !ok {
 		ctl.note("group %d has no leader", c.Group)
 		return true
@@ -107,7 +107,7 @@ func (ctl *Controller) reconcileMetadataMembers(ctx context.Context, s clusterVi
 	}
 	slices.Sort(current)
 	want := placement.Voters(current, s.nodes)
-	_, lead, ok := leaderOf(s.status, meta)
+	_, lead, ok := s.leaderOf(meta)
 	if !ok {
 		return true
 	}

@@ -23,7 +23,10 @@ func caughtUp(found map[string]cluster.NodeStatus, group uint32, node string, le
 // replicate assigns a group to other nodes if its current assignment is no longer valid.
 func (ctl *Controller) replicate(ctx context.Context, s *clusterView, i int) bool {
 	g := s.groups[i]
-	want, why := placement.Replicate(g, ctl.ofKind(s.groups, ctl.meta.GroupKind(g.Group)), s.nodes, int(s.topology.Replication), false)
+	if len(g.Nodes) == int(s.topology.Replication) && slices.IsSorted(g.Nodes) && !slices.ContainsFunc(g.Nodes, func(n string) bool { return !s.active[n] }) {
+		return false // Replicate would agree, but it looks at every group
+	}
+	want, why := s.sizes.Replicate(g, ctl.ofKind(s.groups, ctl.meta.GroupKind(g.Group)), s.nodes, int(s.topology.Replication), false)
 	if slices.Equal(want, g.Nodes) {
 		if why != "" {
 			ctl.note("group %d: %s", g.Group, why)
@@ -49,7 +52,7 @@ func (ctl *Controller) place(ctx context.Context, s *clusterView, i int, want []
 // reconcileMembers moves a group's membership one step towards its assignment. New members are added,
 // catch up and are promoted before old ones are removed.
 func (ctl *Controller) reconcileMembers(ctx context.Context, s clusterView, g placement.Replicas) bool {
-	leader, lead, ok := leaderOf(s.status, g.Group)
+	leader, lead, ok := s.leaderOf(g.Group)
 	if !ok {
 		ctl.note("group %d has no leader", g.Group)
 		return true
@@ -179,82 +182,4 @@ func (ctl *Controller) form(ctx context.Context, s clusterView) bool {
 		ctl.log.Info("the cluster has formed and is accepting records", "nodes", active, "groups", ctl.meta.Founded())
 	}
 	return true
-}
-
-// grow adds groups of shards, so that every node has one to lead.
-func (ctl *Controller) grow(ctx context.Context, s clusterView) bool {
-	have := int(ctl.meta.Founded())
-	if !s.topology.Formed || len(s.groups) < have {
-		return false
-	}
-	perNode := int(s.topology.PerNode)
-	active, home := 0, ctl.leastLoaded(s, metadata.KindShards)
-	for _, n := range s.nodes {
-		if _, reached := s.status[n.ID]; n.State == placement.Active && reached {
-			active++
-		}
-	}
-	if active*perNode <= len(ctl.meta.GroupsOfKind(metadata.KindShards)) || home == "" {
-		return false
-	}
-	next := uint32(have + 1)
-	ctl.note("adding data group %d on node %s", next, home)
-	_, err := ctl.cluster.ProposeMetadata(ctx, &metadata.Grow{Group: next, Home: home})
-	ctl.faultPoint(fault.ClusterGrown)
-	if err != nil {
-		ctl.log.Warn("cannot add a data group; will retry", "group", next, "error", err)
-	}
-	return true
-}
-
-// rebalance moves one replica or leader if that improves the balance.
-func (ctl *Controller) rebalance(ctx context.Context, s clusterView) {
-	var kinds []uint8
-	for _, g := range s.groups {
-		kinds = append(kinds, ctl.meta.GroupKind(g.Group))
-	}
-	slices.Sort(kinds)
-	for _, kind := range slices.Compact(kinds) {
-		view := s
-		view.groups = ctl.ofKind(s.groups, kind)
-		if ctl.rebalanceKind(ctx, view) {
-			ctl.markMoved()
-			return
-		}
-	}
-}
-
-// rebalanceKind is rebalance for a view whose groups are all of one kind.
-func (ctl *Controller) rebalanceKind(ctx context.Context, s clusterView) (moved bool) {
-	if group, from, to, ok := placement.Rebalance(s.groups, s.nodes); ok {
-		i := slices.IndexFunc(s.groups, func(r placement.Replicas) bool { return r.Group == group })
-		want := append(slices.DeleteFunc(slices.Clone(s.groups[i].Nodes), func(n string) bool { return n == from }), to)
-		slices.Sort(want)
-		return ctl.place(ctx, &s, i, want)
-	}
-	leaders := map[uint32]string{}
-	for _, g := range s.groups {
-		if node, _, ok := leaderOf(s.status, g.Group); ok {
-			leaders[g.Group] = node
-		}
-	}
-	ready := func(group uint32, node string) bool {
-		_, lead, ok := leaderOf(s.status, group)
-		return ok && !s.status[node].Full && caughtUp(s.status, group, node, lead)
-	}
-	if group, to, ok := placement.Lead(s.groups, leaders, s.nodes, ready); ok {
-		ctl.applyMemberChange(ctx, s, memberCall{Group: group, Action: memberTransfer, Node: to})
-		ctl.mu.Lock()
-		ctl.pending = nil
-		ctl.mu.Unlock()
-		return true
-	}
-	return false
-}
-
-// markMoved postpones the next rebalancing move by rebalanceDelay.
-func (ctl *Controller) markMoved() {
-	ctl.mu.Lock()
-	defer ctl.mu.Unlock()
-	ctl.moved = time.Now()
 }

@@ -14,7 +14,7 @@ import (
 func (ctl *Controller) dropLeftovers(ctx context.Context, s clusterView) {
 	for node, status := range s.status {
 		for _, g := range status.Groups {
-			_, lead, ok := leaderOf(s.status, g.ID)
+			_, lead, ok := s.leaderOf(g.ID)
 			isMember := slices.ContainsFunc(lead.Members, func(m raftlog.Member) bool { return m.Node == node })
 			if g.ID == raftlog.MetadataGroup || !ok || isMember || slices.Contains(ctl.meta.Topology().Replicas(g.ID), node) {
 				continue
@@ -45,7 +45,7 @@ func (ctl *Controller) restartStalled(ctx context.Context, s clusterView) {
 			continue // a snapshot can delay the node's other groups
 		}
 		for _, g := range status.Groups {
-			leader, lead, ok := leaderOf(s.status, g.ID)
+			leader, lead, ok := s.leaderOf(g.ID)
 			if !ok || node == leader || !lags(g, leader, lead) {
 				continue
 			}

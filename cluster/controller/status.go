@@ -91,9 +91,11 @@ func (ctl *Controller) handleStatus(ctx context.Context, _ cluster.Empty) (Clust
 		}
 		s.Nodes = append(s.Nodes, m)
 	}
+	view := clusterView{topology: t, status: found}
+	view.index()
 	for id := uint32(0); id <= ctl.meta.Founded(); id++ {
 		p := PlacementStatus{ID: id, Want: t.Replicas(id), Shards: ctl.meta.Load(id)}
-		if node, lead, ok := leaderOf(found, id); ok {
+		if node, lead, ok := view.leaderOf(id); ok {
 			p.Leader, p.Members, p.Last = node, lead.Members, lead.Last
 		}
 		s.Groups = append(s.Groups, p)

@@ -40,13 +40,20 @@ func (svc *Service) GroupsWithLeader(ctx context.Context) map[uint32]bool {
 func (svc *Service) place(led map[uint32]bool, n int) ([]uint32, error) {
 	t := svc.meta.Topology()
 	var groups []placement.Group
+	usable := map[uint32]int{}
 	for _, id := range svc.cluster.Groups(metadata.KindShards) {
 		if svc.meta.Bootstrapped(id) && t.Complete(id) && led[id] {
-			groups = append(groups, placement.Group{ID: id, Shards: svc.meta.Load(id)})
+			usable[id] = svc.meta.Load(id)
+			groups = append(groups, placement.Group{ID: id, Shards: usable[id]})
 		}
 	}
 	if len(groups) == 0 {
 		return nil, stream.Errorf(stream.CodeUnavailable, "no data group currently has both a leader and enough replicas")
+	}
+	if svc.PlaceByLoad != nil {
+		if chosen := svc.PlaceByLoad(usable, n); chosen != nil {
+			return chosen, nil
+		}
 	}
 	return placement.Spread(groups, n), nil
 }

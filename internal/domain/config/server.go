@@ -22,9 +22,10 @@ type Server struct {
 
 	PeerCA, PeerCert, PeerKey string // files; all or none
 
-	Replication  int
-	ReplaceAfter time.Duration
-	SnapshotRate int // MiB/s
+	Replication   int
+	ReplaceAfter  time.Duration
+	SnapshotRate  int // MiB/s
+	GroupsPerNode int // 0 follows the cores
 }
 
 // Settings are the settings that fill d.
@@ -55,6 +56,10 @@ func (d *Server) Settings() *Settings {
 	s.Add(Setting{
 		Name: "snapshot-rate", Usage: "maximum total `MIB` per second for sending snapshots to replicas that are far behind", Default: "64",
 		Parse: Int(&d.SnapshotRate, 1, 1<<14),
+	})
+	s.Add(Setting{
+		Name: "groups-per-node", Usage: "`COUNT` of Raft groups of shards that this node leads, which also sets its share of the load; 0 chooses 1 to 8 by the number of cores", Default: "0",
+		Parse: Int(&d.GroupsPerNode, 0, 32),
 	})
 	s.Check(func() error { return distinct(append(d.listeners(), listener{"peer", d.Peer})) })
 	s.Check(d.sound)

@@ -1,10 +1,10 @@
 package nodecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -59,15 +59,6 @@ SIGTERM transfers the node's leaderships and shuts it down cleanly. The exit cod
 	})
 }
 
-// groupsPerNode is how many data groups a new cluster gets for each node: one keeps
-// two cores busy.
-func groupsPerNode() int {
-	if runtime.GOMAXPROCS(0) > 2 { // which follows the quota of a container
-		return 2
-	}
-	return 1
-}
-
 func server(ctx context.Context, std process, cfg *config.Server) error {
 	heap := limitMemory(&cfg.Node, 1)
 	defer shrinkWhenQuiet()()
@@ -77,10 +68,11 @@ func server(ctx context.Context, std process, cfg *config.Server) error {
 	if err != nil {
 		return err
 	}
+	groups := cmp.Or(cfg.GroupsPerNode, broker.DefaultGroupsPerNode())
 	nc := node.Config{
 		Logger: logger, Keys: keys, Heap: heap, Join: cfg.Join, Expect: cfg.Expect, SnapshotBytesPerSecond: cfg.SnapshotRate << 20,
 		Broker: broker.Config{
-			Zone: cfg.Zone, Replication: cfg.Replication, ReplaceAfter: cfg.ReplaceAfter, DataGroups: groupsPerNode() * cfg.Expect,
+			Zone: cfg.Zone, Replication: cfg.Replication, ReplaceAfter: cfg.ReplaceAfter, DataGroups: groups * cfg.Expect, GroupsPerNode: groups,
 			Advertised: broker.Addresses{Peer: cfg.AdvertisePeer, HTTP: cfg.AdvertiseHTTP, GRPC: cfg.AdvertiseGRPC, Admin: cfg.AdvertiseAdmin},
 		},
 	}
