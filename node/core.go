@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/node/internal/balanceapi"
 	"github.com/runnel-io/runnel/node/internal/capsapi"
 	"github.com/runnel-io/runnel/node/internal/compressionapi"
 	"github.com/runnel-io/runnel/node/internal/doctorapi"
@@ -45,6 +46,7 @@ func (c core) Register(r *service.Registry) error {
 	grpcapi.RegisterBackups(s, n.broker)
 	grpcapi.RegisterGroups(s, n.broker)
 	grpcapi.RegisterRegions(s, n.broker.FindName, n.guard(), home)
+	balanceapi.Register(r, n.broker)
 	capsapi.Register(r, n.broker, home)
 	compressionapi.Register(r, n.broker, home)
 	repairapi.Register(r, n.broker, home)

@@ -42,7 +42,7 @@ Exit code 10 means that the state of the cluster does not allow the change; the 
 	cmd.AddCommand(
 		newClusterStatus(std), newClusterAdd(std), newClusterDrain(std), newClusterUndrain(std), newClusterRemove(std), newClusterReplace(std),
 		newClusterBalance(std), newClusterTransfer(std), newClusterRebuild(std), newClusterFinalize(std), local.ClusterRecover(std),
-		newClusterResume(std), newClusterVerify(std), newClusterAcceptLoss(std),
+		newClusterMove(std), newClusterResume(std), newClusterVerify(std), newClusterAcceptLoss(std),
 	)
 	return cmd
 }
@@ -53,6 +53,8 @@ type clusterCmd struct {
 
 	// diagnose completes a survey with the client of the running command.
 	diagnose func(*doctor.Survey)
+	// balance asks for the spread of the load with the same client.
+	balance func(*client.ClusterStatus) *BalanceView
 }
 
 func newClusterCmd(std cli.Stdio, until string) *clusterCmd {
@@ -67,6 +69,7 @@ func newClusterCmd(std cli.Stdio, until string) *clusterCmd {
 func (r *clusterCmd) Bind(cmd *cobra.Command, do remote.Action) *cobra.Command {
 	return r.Remote.Bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		r.diagnose = func(s *doctor.Survey) { s.Diagnose(ctx, c) }
+		r.balance = func(s *client.ClusterStatus) *BalanceView { return balanceOf(ctx, c, s) }
 		return clusterFailure(do(ctx, c, args))
 	})
 }
@@ -149,7 +152,9 @@ func (r *clusterCmd) done(s *client.ClusterStatus, format string, args ...any) e
 	if r.JSON() && s != nil {
 		survey := &doctor.Survey{Status: *s}
 		r.diagnose(survey)
-		return cli.PrintJSON(r.Out, viewOfCluster(survey))
+		view := viewOfCluster(survey)
+		view.Balance = r.balance(s)
+		return cli.PrintJSON(r.Out, view)
 	}
 	r.Say(format, args...)
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,48 +12,6 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/config"
 	"github.com/runnel-io/runnel/stream"
 )
-
-func newClusterBalance(std cli.Stdio) *cobra.Command {
-	r := newClusterCmd(std, "the cluster is balanced")
-	cmd := &cobra.Command{
-		Use:   "balance",
-		Short: "Rebalance replicas and leaders immediately",
-		Long: `Spread replicas and leaders evenly over the nodes immediately. The cluster also rebalances automatically, one move
-at a time with pauses in between; this command removes the pauses for one minute.`,
-		Example: "  runnel cluster balance",
-		Args:    cobra.NoArgs,
-	}
-	return r.Bind(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
-		if err := c.Balance(ctx); err != nil {
-			return err
-		}
-		if !r.Wait {
-			return r.done(nil, "rebalancing started")
-		}
-		last, since := "", time.Now()
-		return r.finish(ctx, c, "balancing", func(s *client.ClusterStatus) string {
-			if now := arrangement(s); now != last || len(s.Todo) > 0 {
-				last, since = now, time.Now()
-			}
-			switch {
-			case len(s.Todo) > 0:
-				return s.Todo[0]
-			case time.Since(since) < settled:
-				return "waiting for further moves"
-			}
-			return ""
-		}, "the cluster is balanced")
-	})
-}
-
-// arrangement is which nodes hold and lead the groups, in one word.
-func arrangement(s *client.ClusterStatus) string {
-	text := ""
-	for _, g := range s.Groups {
-		text += fmt.Sprint(g.ID, g.Leader, g.Members, g.Wanted)
-	}
-	return text
-}
 
 // groupAndNode reads the arguments of commands about one replica.
 func groupAndNode(_ *cobra.Command, args []string) error {

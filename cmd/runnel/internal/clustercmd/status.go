@@ -19,7 +19,7 @@ func newClusterStatus(std cli.Stdio) *cobra.Command {
 	r := newClusterCmd(std, "")
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show nodes, Raft groups, alarms and pending actions",
+		Short: "Show nodes, Raft groups, load, alarms and pending actions",
 		Long: `Show the health and clock skew of every node, the leader and replicas of every Raft group, replication lag, and
 actions that are pending or blocked. If the metadata group has no leader, the output is the queried node's own view
 and is marked STALE.
@@ -28,7 +28,8 @@ Alarms report what needs an operator, such as a full disk, damaged data, or a st
 affect the exit code; "runnel doctor" exits with 1 if records are at risk. In JSON, "findings" has them all, and "alarms"
 omits those about users' resources. A standalone node shows only its alarms, and the exit code is 10.
 
-LEADS and HOLDS count the data groups that a node leads and has a replica of.`,
+LEADS and HOLDS count the data groups that a node leads and has a replica of. LED is a node's share of the last
+minute's puts as a leader, WRITTEN its share as any replica, and FAIR the share that it should have.`,
 		Example: "  runnel cluster status\n  runnel cluster status --output json | jq '.nodes[] | select(.reached | not) | .id'",
 		Args:    cobra.NoArgs,
 	}
@@ -38,6 +39,9 @@ LEADS and HOLDS count the data groups that a node leads and has a replica of.`,
 			return err
 		}
 		view := viewOfCluster(survey)
+		if !view.Standalone {
+			view.Balance = r.balance(&survey.Status)
+		}
 		if r.JSON() {
 			return cmp.Or(cli.PrintJSON(r.Out, view), survey.NoCluster)
 		}
@@ -51,6 +55,10 @@ LEADS and HOLDS count the data groups that a node leads and has a replica of.`,
 		} else {
 			fmt.Fprintf(r.Out, "cluster %s, format version %d, %s\n\n", view.Cluster, view.Version, state)
 			if err := r.printTables(&survey.Status, view.Findings); err != nil {
+				return err
+			}
+			fmt.Fprintln(r.Out)
+			if err := r.printBalance(view.Balance); err != nil {
 				return err
 			}
 		}

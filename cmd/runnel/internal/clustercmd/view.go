@@ -27,6 +27,8 @@ type View struct {
 	// Findings lists every alarm in the format of "runnel doctor --json". Unlike Alarms, it includes
 	// the alarms about users' resources, such as a stalled queue.
 	Findings []doctor.Finding `json:"findings"`
+	// Balance is nil on a standalone node.
+	Balance *BalanceView `json:"balance,omitempty"`
 }
 
 // NodeView is a node in a [View].
