@@ -85,12 +85,15 @@ func sampleRows() map[string][]byte {
 	waiting.current[ClassRead] = 9
 	drains := sh
 	drains.Sealing.Ended, drains.UntilRead = true, true
+	moved := sh
+	moved.Phase, moved.Move = Moved, &shardstate.Move{History: sampleHistory(), OtherRecords: 1, OtherBytes: 2, AdoptedAt: 3, ForgottenMs: -1}
 	seg := SegmentInfo{FirstPosition: 1, LastPosition: 2, FirstArrivalMs: 3, LastArrivalMs: 4, Bytes: 5, Blocks: 6}
 	return map[string][]byte{
 		"group": group.encode(), "shard": sh.Encode(), "segment": runindex.EncodeSegment(seg),
 		"group that waits for readers": waiting.encode(), "shard that waits for readers": drains.Encode(),
+		"moved shard":   moved.Encode(),
 		"shard-segment": run{Segment: SegmentID{Class: 2, Segment: 11}, FirstArrivalMs: 12, Before: 300}.Encode(),
-		"indexed run":   run{First: 1, Segment: SegmentID{Class: 7, Segment: 1}, Packs: []inPack{{1, 2, 2, 0, 50}, {9, 3, 3, 60, 44}}}.Encode(),
+		"indexed run":   run{First: 1, Segment: SegmentID{Class: 7, Segment: 1}, Packs: []inPack{{At: 1, End: 2, Records: 2, Size: 50}, {At: 9, End: 3, Records: 3, Offset: 60, Size: 44}}}.Encode(),
 		"segment-shard": encodeRuns([]stream.Position{1, 300}),
 		"moves":         encodeMoves(nil, 300, 2, []*shard{{ShardLife: sh.ShardLife, last: sh.Last, ShardTally: sh.ShardTally}}),
 	}
@@ -105,6 +108,7 @@ func TestRowsAreWhatTheFormatSays(t *testing.T) {
 		"group that waits for readers": "03" + "010203" + "0102030405060708" + "04" + "050607" + "08" + "09",
 		"shard that waits for readers": "01" + "03" + "0701050618" + "0c03" + "01020304" + "050607" + "08" + "090a" + "020b",
 
+		"moved shard":   "02" + "05" + "0701050618" + "0c00" + "01020304" + "050607" + "08" + "090a" + "020b" + sampleHistoryHex + "010203" + "ffffffffffffffffff01",
 		"shard-segment": "01" + "020b0c" + "ac02",
 		"segment-shard": "01" + "02" + "01ac02",
 		"moves":         "01" + "ac02" + "02" + "01" + "0701" + "06090a" + "020b",
@@ -133,7 +137,7 @@ func TestGroupRowsOfVersion1(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	for _, s := range samples() {
+	for _, s := range append(samples(), moveSamples()...) {
 		f.Add(Encode(nil, Stamp{Term: 1, Ms: 2}, s.command))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
