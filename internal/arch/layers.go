@@ -20,6 +20,7 @@ var layers = [][]string{
 	{"kv"},
 	{"internal/testkit/clustertest"},
 	{"cluster"},
+	{"internal/domain/layout"},
 	{"broker/placement"},
 	{"broker/metadata"},
 	{"raftlog"},
@@ -33,6 +34,7 @@ var layers = [][]string{
 
 // misplaced gives the reason for each package that layers lists apart from its folder.
 var misplaced = map[string]string{
+	"internal/domain/layout":       "the controller and the balancer share it, and it needs placement",
 	"api/awsapi/shape":             "it imports nothing of Runnel, internal/domain/shapes builds on it for api and the services, and its import path is released",
 	"client/clienttest":            "it starts a whole node for the tests of the client's users, who look for it beside the client",
 	"internal/testkit/clustertest": "the tests of several folders share it, and outside internal/ its names would be frozen",
