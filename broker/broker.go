@@ -20,6 +20,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/ingest"
 	"github.com/runnel-io/runnel/broker/internal/repair"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/streamimport"
 	"github.com/runnel-io/runnel/broker/internal/throttle"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
@@ -49,6 +50,7 @@ type Broker struct {
 	fetch       *fetch.Service
 	coordinator *coordinator.Service
 	export      *export.Service
+	imports     *streamimport.Service
 	repair      *repair.Service
 
 	services sync.Map // the serviceHandler of each ServiceCall
@@ -129,6 +131,9 @@ func assemble(cfg Config, deps Deps) *Broker {
 	})
 	b.coordinator = coordinator.New(b.groups, b.fetch)
 	b.export = export.New(b.cluster, b.control, deps.kinds(), deps.Tier)
+	b.imports = streamimport.New(streamimport.Deps{
+		Groups: b.groups, Control: b.control, Coordinator: b.coordinator, Keys: b.keys, Caps: b.caps, KMS: deps.Keys,
+	})
 	b.repair = repair.New(repair.Config{
 		Groups: b.groups, Controller: b.controller, Host: deps.Host, Kinds: deps.kinds(), Tier: deps.Tier, Node: deps.Node,
 		ScrubPeriod: cmp.Or(cfg.ScrubPeriod, damage.DefaultScrubPeriod),

@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/node/internal/compressionapi"
 	"github.com/runnel-io/runnel/node/internal/doctorapi"
 	"github.com/runnel-io/runnel/node/internal/repairapi"
+	"github.com/runnel-io/runnel/node/internal/streamrestoreapi"
 	"github.com/runnel-io/runnel/node/observe"
 	"github.com/runnel-io/runnel/service"
 )
@@ -50,6 +51,7 @@ func (c core) Register(r *service.Registry) error {
 	capsapi.Register(r, n.broker, home)
 	compressionapi.Register(r, n.broker, home)
 	repairapi.Register(r, n.broker, home)
+	streamrestoreapi.Register(r, n.broker)
 	grpcapi.RegisterKeys(s, n.broker, grpcapi.KeysConfig{Home: home})
 	n.registerDisks()
 	doctorapi.Register(r, n.env(), c.vitals)

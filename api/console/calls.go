@@ -23,7 +23,7 @@ import (
 
 // withheld are the prefixes of methods that the console does not serve. Keys and backups contain
 // secrets that would outlast a session.
-var withheld = []string{"/runnel.v1.KeyService/", "/runnel.v1.BackupService/"}
+var withheld = []string{"/runnel.v1.KeyService/", "/runnel.v1.BackupService/", "/runnel.v1.StreamRestoreService/"}
 
 // readVerbs begin the names of methods that change nothing.
 var readVerbs = []string{"Check", "Describe", "Diagnose", "Get", "List"}

@@ -83,6 +83,11 @@ func samples() []Command {
 		&GrowKind{Grow: Grow{Group: 3, Home: "n"}, Kind: 1},
 		&Reroute{Document: SetDocument{Name: "n", Version: 3, Value: []byte{4}}},
 		&SetQueue{Document: "queue/q", Stream: "s", StreamID: 300, Old: []byte("a"), New: []byte("b"), Limits: l},
+		&BeginRestore{
+			Name: "n", Stream: 7, RetentionHours: 24, Shards: []Shard{{ID: stream.ShardID{Index: 3}, Group: 2, CreatedSec: 1, Parent: 1, Adjacent: -1}},
+			MinCreatedSec: 9, Consumers: []Consumer{{Name: "c", CreatedSec: 5}}, Limits: l,
+		},
+		&FinishRestore{Stream: 7, Endings: []Ending{{End: 4, ClosedMs: 5}, {}}, Limits: l},
 	}
 }
 

@@ -65,6 +65,8 @@ var commandTable = newTable(
 	define(52, (*Machine).beginMove, traits{blockedByBackup: true, minVersion: VersionRepair}),
 	define(53, (*Machine).finishMove, traits{minVersion: VersionRepair}),
 	define(54, (*Machine).dropSpans, traits{blockedByBackup: true, minVersion: VersionRepair}),
+	define(66, (*Machine).beginRestore, traits{blockedByBackup: true, minVersion: VersionRepair}),
+	define(67, (*Machine).finishRestore, traits{blockedByBackup: true, minVersion: VersionRepair}),
 	define(100, (*Machine).growKind, traits{blockedByBackup: true, minVersion: VersionRepair}),
 	define(101, (*Machine).reroute, traits{blockedByBackup: true, minVersion: VersionRepair}),
 	define(160, (*Machine).setQueue, traits{rate: perAccount(100), freesSpace: true, blockedByBackup: true, minVersion: VersionJournal}),

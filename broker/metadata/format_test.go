@@ -81,6 +81,8 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 		"03" + name + "01",
 		name + "03" + "0104",
 		"0771756575652f71" + "0173" + "ac02" + "0161" + "0162" + limits,
+		name + "0718" + "0103" + strings.Repeat("00", 32) + "02010200" + "09" + "01" + "0163" + "0500000000" + limits + strings.Repeat("00", 12),
+		"07" + "02" + "0405" + "0000" + limits,
 	}
 	for i, c := range samples() {
 		head := "01" + hex.EncodeToString([]byte{specOf(c).number}) + "d209"

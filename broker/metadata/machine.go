@@ -295,7 +295,7 @@ func (m *Machine) count(old, s *Stream) {
 			return
 		}
 		m.charged += sign * s.charged()
-		if s.Status == Creating {
+		if s.Status == Creating && !s.Restoring() {
 			m.creating += sign
 		}
 		if s.settings.Mode == OnDemand && !stream.BehindDelivery(s.Name) {

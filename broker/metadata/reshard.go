@@ -259,6 +259,8 @@ func (m *Machine) opened(c *Opened) *stream.Error {
 	switch {
 	case s.Op.Kind == OpReshard && s.Op.Target > 0 && !s.atTarget():
 		s.Op.Step, s.Op.First, s.Op.Count = StepPlan, 0, 0
+	case s.Restoring():
+		s.Op = nil
 	case s.Op.Kind == OpCreate && m.sys.timeMs >= s.Op.DueMs:
 		places = s.openAll(s.CreatedMs)
 		m.endOrWait(s)

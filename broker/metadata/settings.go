@@ -74,6 +74,7 @@ type Settings struct {
 	LastConsumerSec int64
 	Queues          uint32              // the number of queues on the stream; see SetQueue
 	Compression     compression.Setting // as chosen; see Machine.Compression
+	RestoredFrom    uint32              // identifies the backup and stream that this is a copy of, or 0
 	// LastCoordinator is the highest data group that may coordinate the stream's consumer groups, or 0
 	// for the founding groups. It never changes.
 	LastCoordinator uint32

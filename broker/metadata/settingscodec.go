@@ -24,6 +24,7 @@ func (s *Settings) fields(f *codec) {
 	f.added(1, &s.Queues)
 	f.added(2, (*uint32)(&s.Compression))
 	f.added(3, &s.LastCoordinator)
+	f.added(4, &s.RestoredFrom)
 }
 
 func (f *codec) tags(v *[]Tag) {

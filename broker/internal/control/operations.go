@@ -113,6 +113,9 @@ func (svc *Service) finishCreation(ctx context.Context, s *metadata.Stream) erro
 	if err := svc.fault(fault.CreatePrepared); err != nil {
 		return err
 	}
+	if s.Restoring() { // the restore opens each shard after its parents
+		return svc.commit(ctx, fault.CreateRecorded, &metadata.Opened{Stream: s.ID})
+	}
 	if err := svc.open(ctx, s.Shards()); err != nil {
 		return err
 	}
