@@ -158,6 +158,9 @@ func ids(ctx context.Context, from Place, prefix string) ([]string, error) {
 	return out, nil
 }
 
+// IDs returns the IDs of the complete backups, oldest first. Unlike List, it reads no manifest.
+func IDs(ctx context.Context, from Place) ([]string, error) { return ids(ctx, from, manifestPrefix) }
+
 // Entry is what List tells of a backup. Err tells that its manifest can not be
 // read; Manifest is nil then, and of an interrupted one.
 type Entry struct {

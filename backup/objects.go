@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,15 +115,26 @@ func (t *taking) objectPart(ctx context.Context, p Pin, o Object, offset int64) 
 
 // Verify checks the object's own checksums in its copy, and returns its number of records.
 func (o Object) Verify(ctx context.Context, from Place) (records uint64, err error) {
-	c := &objectCopy{Object: o, from: from}
-	err = tier.Scan(ctx, c, o.original(), func(_ stream.ShardID, b stream.Block, _ uint64) error {
+	err = o.Scan(ctx, from, func(_ stream.ShardID, b stream.Block) error {
 		records += uint64(b.Header().Count)
 		return nil
 	})
-	if c.err != nil {
-		return 0, c.err // Scan would report it as an outage of tiered storage
-	}
 	return records, err
+}
+
+// Scan verifies the object's blocks and passes them to each, by shard and position. A block is valid
+// only during the call.
+func (o Object) Scan(ctx context.Context, from Place, each func(stream.ShardID, stream.Block) error) error {
+	c := &objectCopy{Object: o, from: from}
+	err := tier.Scan(ctx, c, o.original(), func(id stream.ShardID, b stream.Block, _ uint64) error { return each(id, b) })
+	return cmp.Or(c.err, err) // err would describe a failure of the copy as an outage of tiered storage
+}
+
+// Runs returns the ranges of each shard's positions that the object holds. It reads only the index.
+func (o Object) Runs(ctx context.Context, from Place) ([]tier.Run, error) {
+	c := &objectCopy{Object: o, from: from}
+	runs, err := tier.Runs(ctx, c, o.original())
+	return runs, cmp.Or(c.err, err)
 }
 
 // Reader returns the object's bytes. It verifies each piece, and holds one at a time.

@@ -1,4 +1,5 @@
-// Package backupcmd holds "runnel backup". Its subcommands need no node, and are in package local.
+// Package backupcmd holds "runnel backup" and "runnel stream restore". The subcommands of "runnel backup"
+// need no node, and are in package local.
 package backupcmd
 
 import (

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/backupcmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/captext"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
@@ -19,7 +20,7 @@ import (
 func Stream(std cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "stream",
-		Short:   "Create, list, describe, change and delete streams",
+		Short:   "Create, list, describe, change, delete and restore streams",
 		GroupID: "use",
 		Example: `  runnel stream create orders --shards 4 --retention 48h
   runnel stream list
@@ -27,6 +28,7 @@ func Stream(std cli.Stdio) *cobra.Command {
   runnel stream delete orders`,
 	}
 	cmd.AddCommand(newStreamCreate(std), newStreamList(std), newStreamDescribe(std), newStreamUpdate(std), newStreamReshard(std), newStreamDelete(std))
+	cmd.AddCommand(backupcmd.RestoreStream(std))
 	return cmd
 }
 
