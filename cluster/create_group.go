@@ -71,8 +71,10 @@ func MarkGroupCreated(store *storage.Store, group uint32) error {
 	return batch.Commit(true)
 }
 
-func (c *Cluster) setNodeFlag(k []byte) error {
-	batch := c.deps.Store.NewBatch()
+func (c *Cluster) setNodeFlag(k []byte) error { return setFlag(c.deps.Store, k) }
+
+func setFlag(store *storage.Store, k []byte) error {
+	batch := store.NewBatch()
 	defer batch.Close()
 	batch.Set(k, []byte{1})
 	return batch.Commit(true)

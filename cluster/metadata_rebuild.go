@@ -7,12 +7,16 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
 // rebuildingKey records that the metadata replica was erased and has not caught up since. Its state
 // then runs through the cluster's past, so no data group may be created or opened by it.
 var rebuildingKey = key.Node("metadata-rebuilding")
+
+// MarkMetadataRebuilding makes the node of a store open no data group until its metadata has caught up.
+func MarkMetadataRebuilding(store *storage.Store) error { return setFlag(store, rebuildingKey) }
 
 // rebuildMetadata replaces a replica that was opened in quarantine with an empty one.
 func (c *Cluster) rebuildMetadata(ctx context.Context, reason error) error {
@@ -38,7 +42,8 @@ func (c *Cluster) finishRebuild(ctx context.Context) error {
 	if err := c.ReadBarrier(ctx); err != nil {
 		return err
 	}
-	if members := c.metaGroup().Members(); voters(members) < 3 && !slices.Contains(members, raftlog.Member{Node: c.NodeID(), Voter: true}) {
+	members := c.metaGroup().Members() // a cluster of two has only one voter
+	if len(members) != 2 && voters(members) < 3 && !slices.Contains(members, raftlog.Member{Node: c.NodeID(), Voter: true}) {
 		return errors.New("the rebuilt metadata replica is not a voter yet")
 	}
 	batch := c.deps.Store.NewBatch()

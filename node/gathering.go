@@ -36,7 +36,7 @@ const (
 // A cluster is founded by the node with the least id of exactly as many as are
 // expected, after all of them have left it to that node, each durably and once.
 // So two clusters can not come out of one set of nodes, whatever is lost or
-// repeated.
+// repeated. If some nodes are parts, the one with the best metadata is the founder.
 type gathering struct {
 	n     *Node
 	seeds []string
@@ -66,6 +66,9 @@ func (g *gathering) step(ctx context.Context) (done bool, err error) {
 	if me.cluster != "" {
 		return true, g.checkCluster(ctx, me.cluster)
 	}
+	if plan := g.n.assembly.Load().Plan; plan != nil { // a crash interrupted it
+		return false, g.n.adoptPlan(ctx, plan)
+	}
 	met, errs := g.n.greet(ctx, g.seeds)
 	if err := refusal(errs, false); err != nil {
 		return false, err
@@ -74,7 +77,13 @@ func (g *gathering) step(ctx context.Context) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if by != nil {
+	offers, plan := g.offers(met)
+	switch {
+	case me.part != "" && plan != nil:
+		return false, g.n.adoptPlan(ctx, plan)
+	case me.part != "" && by != nil:
+		return false, g.metCluster(by)
+	case by != nil:
 		return g.join(ctx, by)
 	}
 	maps.DeleteFunc(met, func(_ string, other *nodev1.Greeting) bool { return other.GetExpect() == 0 }) // those only join
@@ -89,6 +98,8 @@ func (g *gathering) step(ctx context.Context) (done bool, err error) {
 	switch {
 	case g.n.cfg.Expect == 0:
 		g.tell("waiting for a cluster to join: none of %s belongs to a cluster yet%s", strings.Join(g.seeds, ", "), reasons(errs))
+	case offers != nil:
+		return false, g.assemble(ctx, offers, met, errs)
 	case len(ids) < g.n.cfg.Expect:
 		g.tell("waiting for %d nodes to bootstrap the cluster: found %d so far%s", g.n.cfg.Expect, len(ids), reasons(errs))
 	case len(ids) > g.n.cfg.Expect:
@@ -137,15 +148,27 @@ func reasons(errs []error) string {
 // found founds the cluster when everybody has left that to this node.
 func (g *gathering) found(ctx context.Context, others map[string]*nodev1.Greeting) error {
 	cluster := newCluster()
+	if agreed, err := g.collectPledges(ctx, others, cluster); !agreed {
+		return err
+	}
+	g.n.log.Info("bootstrapping a cluster", "cluster", cluster, "nodes", len(others)+1)
+	return g.n.settle(func(m *membership) error {
+		m.cluster, m.founder = cluster, true
+		return nil
+	})
+}
+
+// collectPledges reports whether all nodes have agreed that this one bootstraps the cluster.
+func (g *gathering) collectPledges(ctx context.Context, others map[string]*nodev1.Greeting, cluster string) (bool, error) {
 	err := g.n.settle(func(m *membership) error {
 		if m.pledged != "" && m.pledged != g.n.id {
-			return fmt.Errorf("this node already agreed that node %s bootstraps the cluster; if that node is lost, restart all nodes with empty data directories", m.pledged)
+			return fmt.Errorf("this node already agreed that node %s bootstraps the cluster; if that node is lost, %s", m.pledged, m.afterLostFounder())
 		}
 		m.pledged = g.n.id
 		return nil
 	})
 	if err != nil {
-		return err
+		return false, err
 	}
 	for id, other := range others {
 		conn, err := g.n.peers.DialAddr(other.GetAddress())
@@ -154,14 +177,10 @@ func (g *gathering) found(ctx context.Context, others map[string]*nodev1.Greetin
 		}
 		if err != nil {
 			g.tell("node %s has not yet agreed that this node bootstraps the cluster: %v", id, wire.FromStatus(err))
-			return nil
+			return false, nil
 		}
 	}
-	g.n.log.Info("bootstrapping a cluster", "cluster", cluster, "nodes", len(others)+1)
-	return g.n.settle(func(m *membership) error {
-		m.cluster, m.founder = cluster, true
-		return nil
-	})
+	return true, nil
 }
 
 func pledge(ctx context.Context, to nodev1.JoinServiceClient, node, cluster string) error {

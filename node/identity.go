@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/damage"
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/node/internal/assembly"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -20,8 +21,8 @@ const (
 	identityHeader = "runnel node 1\n"
 )
 
-// identity is the node's id: random, made with its data directory and never
-// changed, so that an empty directory is always a new member.
+// identity is the node's id: random, made with its data directory and changed only
+// by SettlePart, so that an empty directory is always a new member.
 func identity(store *storage.Store) (string, error) {
 	id, err := readIdentity(store)
 	if errors.Is(err, storage.ErrNotFound) {
@@ -49,11 +50,19 @@ func Settle(store *storage.Store, cluster [16]byte) (id string, err error) {
 	if id, err = identity(store); err != nil {
 		return "", err
 	}
-	if err := store.RemoveMark(damage.RosterFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := forgetPeers(store); err != nil {
 		return "", err
 	}
 	m := membership{cluster: hex.EncodeToString(cluster[:]), founder: true, pledged: id}
 	return id, m.keep(store)
+}
+
+// forgetPeers removes the files that name the other nodes of a former cluster.
+func forgetPeers(store *storage.Store) error {
+	if err := store.RemoveMark(damage.RosterFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return assembly.Remove(store)
 }
 
 // found gives a new data directory its identity. A directory that holds rows
@@ -70,6 +79,10 @@ func found(store *storage.Store) (string, error) {
 	if used {
 		return "", fmt.Errorf("%w: the data directory contains data, but its file %s is missing", storage.ErrCorrupt, identityFile)
 	}
+	return newIdentity(store)
+}
+
+func newIdentity(store *storage.Store) (string, error) {
 	var raw [8]byte
 	rand.Read(raw[:])
 	id := hex.EncodeToString(raw[:])

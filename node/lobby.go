@@ -29,6 +29,9 @@ func (l lobby) Hello(ctx context.Context, req *nodev1.HelloRequest) (*nodev1.Hel
 	if b := l.n.open.Load(); b != nil {
 		resp.From.Leader = b.MetadataLeader()
 	}
+	if req.GetFrom().GetCluster() == "" {
+		resp.From.Parts, _ = json.Marshal(l.n.partsAnswer()) // plain data
+	}
 	switch own, other := l.n.known().cluster, req.GetFrom(); {
 	case own == "" || other.GetCluster() == "":
 	case own == other.GetCluster():
@@ -42,6 +45,7 @@ func (l lobby) Hello(ctx context.Context, req *nodev1.HelloRequest) (*nodev1.Hel
 
 // Pledge leaves the founding of a cluster to a node, once.
 func (l lobby) Pledge(_ context.Context, req *nodev1.PledgeRequest) (*nodev1.PledgeResponse, error) {
+	founder := l.n.partsFounder.Load()
 	err := l.n.settle(func(m *membership) error {
 		switch {
 		case m.cluster != "":
@@ -49,7 +53,9 @@ func (l lobby) Pledge(_ context.Context, req *nodev1.PledgeRequest) (*nodev1.Ple
 		case l.n.cfg.Expect == 0:
 			return stream.Errorf(stream.CodeInvalidArgument, "node %s was not started with --bootstrap-expect", l.n.id)
 		case m.pledged != "" && m.pledged != req.GetNode() && !planted.On(planted.TwoFounders):
-			return stream.Errorf(stream.CodeInvalidArgument, "node %s already agreed that node %s bootstraps the cluster; if that node is lost, restart all nodes with empty data directories", l.n.id, m.pledged)
+			return stream.Errorf(stream.CodeInvalidArgument, "node %s already agreed that node %s bootstraps the cluster; if that node is lost, %s", l.n.id, m.pledged, m.afterLostFounder())
+		case m.part != "" && (founder == nil || *founder != req.GetNode()):
+			return stream.Errorf(stream.CodeUnavailable, "node %s has not found the same parts yet; its --join must list all nodes", l.n.id)
 		}
 		m.pledged = req.GetNode()
 		return nil

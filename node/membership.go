@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -17,10 +18,11 @@ type membership struct {
 	cluster string // hex; "" while it belongs to none
 	founder bool   // it founds the cluster, or did
 	pledged string // the node that it has left the founding to, "" if to none
+	part    string // the cluster ID that it proposes while it is a part; see SettlePart
 }
 
 // membershipFile holds "runnel membership 1\n", and three words, each ended by a
-// line feed: the cluster or "-", "founder" or "member", and the node that the
+// line feed: the cluster or "-", "founder", "member" or "part", and the node that the
 // founding was left to or "-". The store adds a checksum.
 const (
 	membershipFile   = "membership"
@@ -37,11 +39,13 @@ func loadMembership(store *storage.Store) (membership, error) {
 	}
 	var cluster, role, pledged string
 	_, err = fmt.Sscanf(string(b), membershipHeader+"%s\n%s\n%s\n", &cluster, &role, &pledged)
-	if err != nil || role != "founder" && role != "member" {
+	if err != nil || role != "founder" && role != "member" && role != "part" {
 		return membership{}, fmt.Errorf("read the membership: %w: file %s has an unrecognized format", storage.ErrCorrupt, membershipFile)
 	}
 	m := membership{founder: role == "founder"}
-	if cluster != "-" {
+	if role == "part" {
+		m.part = cluster
+	} else if cluster != "-" {
 		m.cluster = cluster
 	}
 	if pledged != "-" {
@@ -61,8 +65,10 @@ func (m membership) keep(store *storage.Store) error {
 	role := "member"
 	if m.founder {
 		role = "founder"
+	} else if m.part != "" {
+		role = "part" // older releases reject it
 	}
-	text := fmt.Sprintf("%s%s\n%s\n%s\n", membershipHeader, word(m.cluster), role, word(m.pledged))
+	text := fmt.Sprintf("%s%s\n%s\n%s\n", membershipHeader, word(cmp.Or(m.cluster, m.part)), role, word(m.pledged))
 	store.Pass(fault.MembershipBegun, 0)
 	if err := store.WriteFile(membershipFile, []byte(text)); err != nil {
 		return fmt.Errorf("write the membership: %w", err)
@@ -75,6 +81,14 @@ func newCluster() string {
 	var id [16]byte
 	rand.Read(id[:])
 	return hex.EncodeToString(id[:])
+}
+
+// afterLostFounder is the remedy for a pledge to a node that is lost. A part must not be emptied.
+func (m membership) afterLostFounder() string {
+	if m.part != "" {
+		return "repeat the restore or the recovery of every part"
+	}
+	return "restart all nodes with empty data directories"
 }
 
 // clusterID is the cluster's identity as the metadata have it.
@@ -133,11 +147,11 @@ func (n *Node) gather(ctx context.Context) error {
 }
 
 // Known is the identity of the node with that store, and the cluster that it is a
-// member of, in hex, "" if of none.
+// member of, in hex, "" if of none. For a part, that is the cluster that it proposes.
 func Known(store *storage.Store) (id, cluster string, err error) {
 	if id, err = readIdentity(store); err != nil {
 		return "", "", err
 	}
 	m, err := loadMembership(store)
-	return id, m.cluster, err
+	return id, cmp.Or(m.cluster, m.part), err
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/node/internal/assembly"
 	"github.com/runnel-io/runnel/node/observe"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/transport"
@@ -127,6 +128,10 @@ type Node struct {
 	member     membership
 	invited    chan []string
 	waitingFor atomic.Pointer[string] // why the node has not joined a cluster yet
+
+	assembly     atomic.Pointer[assembly.State]
+	partsFounder atomic.Pointer[string] // the only node that a part may pledge to
+
 	peers      *peer.Peers
 	raft       *transport.Transport
 	forward    *nodeapi.Peers
@@ -174,7 +179,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	n.planMemory()
 	n.metrics = observe.NewLog(n.registry)
 	for _, open := range []func(context.Context) error{
-		n.openStore, n.openTier, n.openPeers, n.serveAdminEarly, n.gather, n.openHost, n.openBroker, n.openServices, n.balanceMemory, n.serve, n.startServices,
+		n.openStore, n.openPart, n.openTier, n.openPeers, n.serveAdminEarly, n.gather, n.openHost, n.openBroker, n.openServices, n.balanceMemory, n.serve, n.startServices,
 	} {
 		if err := open(ctx); err != nil {
 			bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
@@ -199,20 +204,24 @@ func (n *Node) openStore(context.Context) error {
 	return err
 }
 
-func (n *Node) openHost(context.Context) error {
+func (n *Node) openHost(context.Context) (err error) {
+	cfg := n.logConfig()
+	cfg.Transport, cfg.Observe = n.transport(), n.metrics.Groups()
+	n.host, err = raftlog.NewHost(cfg)
+	return err
+}
+
+func (n *Node) logConfig() raftlog.Config {
 	metaDir := MetaDir(n.cfg.DataDir)
 	if n.cfg.FS != nil {
 		metaDir = "" // the log of the metadata group needs a real file
 	}
-	host, err := raftlog.NewHost(raftlog.Config{
-		NodeID: n.id, Store: n.store, Transport: n.transport(), MetaLogDir: metaDir, FS: n.cfg.FS, Logger: n.log.With("part", "raftlog"),
+	return raftlog.Config{
+		NodeID: n.id, Store: n.store, MetaLogDir: metaDir, FS: n.cfg.FS, Logger: n.log.With("part", "raftlog"),
 		OnFatal:      n.diskFailed,
 		OnQuarantine: n.quarantined,
-		Observe:      n.metrics.Groups(),
 		Truncation:   n.cfg.Truncation,
-	})
-	n.host = host
-	return err
+	}
 }
 
 func (n *Node) openBroker(ctx context.Context) error {

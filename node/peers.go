@@ -72,10 +72,10 @@ func (n *Node) isMember(node string) (certName string, ok bool) {
 		return "", true
 	}
 	t := b.Topology()
-	if len(t.Nodes) == 0 {
-		return "", true
-	}
 	m, ok := t.Node(node)
+	if _, joined := t.Node(n.id); !ok && !joined {
+		return "", true // the metadata predates this node, and so perhaps the leader that is sending the rest
+	}
 	return m.CertName, ok && m.State != metadata.NodeRemoved
 }
 

@@ -50,13 +50,14 @@ func (b *building) restoreMetadata(ctx context.Context) error {
 		return errBadState(err)
 	}
 	// From here on, records are stored as the cluster's format version stores them.
-	if err := b.store.RaiseFormat(meta.Topology().Version); err != nil {
+	b.version = meta.Topology().Version
+	if err := b.store.RaiseFormat(b.version); err != nil {
 		return err
 	}
 	if have := len(b.Manifest.Groups) - 1; have != int(meta.Founded()) {
 		return fmt.Errorf("%w: manifest %s lists %d data groups, but the metadata has %d", backup.ErrDamaged, b.Manifest.ID, have, meta.Founded())
 	}
-	for _, listed := range b.Manifest.Groups[1:] {
+	for _, listed := range b.share[1:] {
 		if err := b.addGroup(listed, meta.GroupKind(listed.Group)); err != nil {
 			return err
 		}

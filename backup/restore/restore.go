@@ -3,6 +3,8 @@
 // keys of its own, and no number that the old cluster may have given after the
 // backup is given again: positions go on far behind all that it can have reached.
 //
+// A backup that is too large for one disk is restored in parts, one on each node.
+//
 // The directory is built beside its final place and moved there as the last step,
 // after everything was checked; what an interrupted restore leaves is removed by
 // the next.
@@ -23,6 +25,7 @@ import (
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/parts"
 	"github.com/runnel-io/runnel/internal/domain/tier"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/inspect"
@@ -41,11 +44,21 @@ type Config struct {
 	// Tier is the new cluster's tiered storage, such as an *objectstore.Folder. It is required if
 	// the backup has objects, and may be the original cluster's.
 	Tier tier.Store
+
+	// Parts, if not 0, splits the backup over that many nodes, and Part, from 1, selects this node's
+	// share. The nodes form one cluster when they are started together.
+	Part, Parts int
+	// SkipSpaceCheck restores a part, and lets its cluster form, even if the disks seem too small.
+	SkipSpaceCheck bool
+	// Warn, if not nil, receives an ErrNoSpace that does not stop the restore. Only a part is stopped by one.
+	Warn func(error)
 }
 
 // Result tells what was made.
 type Result struct {
-	Cluster string // hex
+	// Cluster is the new cluster's ID in hex, and the prefix of the uploaded objects. Each part has its
+	// own prefix, and the cluster takes that of part 1 as its ID.
+	Cluster string
 	Node    string
 	Streams int
 	Records uint64
@@ -70,6 +83,13 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err := checkManifest(cfg.Manifest); err != nil {
 		return Result{}, err
 	}
+	groups := cfg.Manifest.Groups
+	if cfg.Part != 0 || cfg.Parts != 0 {
+		if err := parts.Check(cfg.Part, cfg.Parts); err != nil {
+			return Result{}, err
+		}
+		groups = share(cfg.Manifest, cfg.Part, cfg.Parts)
+	}
 	if cfg.Tier == nil && slices.ContainsFunc(cfg.Manifest.Groups, func(g backup.Group) bool { return len(g.Objects) > 0 }) {
 		return Result{}, ErrNeedsTier
 	}
@@ -77,7 +97,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 		return Result{}, err
 	}
 	stage := filepath.Join(cfg.Dir, stageDir)
-	b := &building{Config: cfg, dir: stage, metaDir: node.MetaDir(stage)}
+	b := &building{Config: cfg, share: groups, dir: stage, metaDir: node.MetaDir(stage)}
 	res, err := b.run(ctx)
 	if err != nil {
 		if left := removeUploads(ctx, stage, cfg.Tier); left != nil {
@@ -171,7 +191,7 @@ func (b *building) run(ctx context.Context) (Result, error) {
 // build makes the store.
 func (b *building) build(ctx context.Context) (res Result, err error) {
 	cfg := b.Config
-	b.total = cfg.Manifest.Bytes()
+	b.total = (&backup.Manifest{Groups: b.share}).Bytes()
 	for _, secret := range [][]byte{b.cluster[:], b.tokens[:]} {
 		if _, err := io.ReadFull(cfg.Random, secret); err != nil {
 			return res, err
@@ -182,6 +202,9 @@ func (b *building) build(ctx context.Context) (res Result, err error) {
 		return res, err
 	}
 	defer func() { err = errors.Join(err, b.store.Close()) }()
+	if err := b.checkSpace(); err != nil {
+		return res, err
+	}
 	if b.node, err = node.Settle(b.store, b.cluster); err != nil {
 		return res, err
 	}
@@ -196,7 +219,11 @@ func (b *building) build(ctx context.Context) (res Result, err error) {
 	if err := b.settleTier(); err != nil {
 		return res, err
 	}
-	if err := b.raise(); err != nil {
+	finish := b.raise
+	if b.Parts > 0 {
+		finish = b.settlePart
+	}
+	if err := finish(); err != nil {
 		return res, err
 	}
 	paused, err := b.pauseDelivery()
@@ -246,6 +273,7 @@ func tell(cfg Config, doing string, done, total int64) {
 type building struct {
 	Config
 
+	share   []backup.Group // the groups to restore, the metadata first
 	dir     string
 	fs      storage.FS // nil: the machine's
 	metaDir string     // "" if fs is in memory
@@ -255,6 +283,7 @@ type building struct {
 	cluster [16]byte
 	tokens  [32]byte
 	node    string
+	version uint32 // of the formats
 	groups  []*dataGroup
 	objects []object
 

@@ -12,7 +12,7 @@ import (
 )
 
 // Verify checks that Run would accept a backup, by running the same code without
-// writing to disk. It ignores cfg.Dir and cfg.Tier. The metadata and the indexes of the groups
+// writing to disk. It ignores cfg.Dir, cfg.Tier and parts. The metadata and the indexes of the groups
 // are held in memory; records and other bulk rows are checked as they are read and
 // then dropped.
 //
@@ -23,7 +23,8 @@ func Verify(ctx context.Context, cfg Config) (Result, error) {
 	if err := checkManifest(cfg.Manifest); err != nil {
 		return Result{}, err
 	}
-	b := &building{Config: cfg, dir: stageDir, fs: storage.NewCrashableMem(), dryRun: true}
+	cfg.Part, cfg.Parts = 0, 0
+	b := &building{Config: cfg, share: cfg.Manifest.Groups, dir: stageDir, fs: storage.NewCrashableMem(), dryRun: true}
 	res, err := b.run(ctx)
 	if errors.Is(err, backup.ErrDamaged) {
 		// A restore stops at the first corrupt file, but a repair needs all their names.

@@ -6,4 +6,6 @@
 // restart, alone, under a new identity of the cluster, so that no lost node that
 // comes back can talk to it. Positions go on so far behind what was given here that
 // no number which the lost majority may have given is given again.
+//
+// If the data does not fit on one node, each survivor becomes a part instead; see Config.Parts.
 package recovery

@@ -27,6 +27,9 @@ type Config struct {
 	// while another has it.
 	Survivors []string
 	Copying   func(Group) // if not nil, is told before a group is copied from one
+	// Parts, if not 0, is the number of survivors that recover together, each on its own disk, and Part, from 1,
+	// is this one. Run then changes no replica and returns no identity: the nodes choose both when they start.
+	Part, Parts int
 
 	FS     storage.FS // nil: the machine's
 	Random io.Reader  // of the new identity
@@ -52,6 +55,8 @@ type Plan struct {
 	Groups  []Group
 	// PassedOver tells of replicas that may have more, and are not taken because they are not sound.
 	PassedOver []string
+
+	listed bool // the metadata has Node, which it does not if the node was prepared as a part
 }
 
 // Node is a member that will be removed.
@@ -103,6 +108,9 @@ func (c *Config) logs(store *storage.Store) raftlog.Config {
 }
 
 func (c *Config) plan(store *storage.Store) (Plan, error) {
+	if err := c.checkPart(); err != nil {
+		return Plan{}, err
+	}
 	id, cluster, err := node.Known(store)
 	if err != nil {
 		return Plan{}, err
@@ -115,6 +123,7 @@ func (c *Config) plan(store *storage.Store) (Plan, error) {
 		return Plan{}, err
 	}
 	p := Plan{Cluster: cluster, Node: id}
+	_, p.listed = meta.Topology().Node(id)
 	for _, n := range meta.Topology().Nodes {
 		if n.ID != id && n.State != metadata.NodeRemoved {
 			p.Lost = append(p.Lost, Node{n.ID, n.Zone, n.Peer})
@@ -139,13 +148,20 @@ func (c *Config) plan(store *storage.Store) (Plan, error) {
 	if alone {
 		return p, ErrAlone
 	}
+	if len(meta.Topology().Nodes) == 0 && c.Parts > 0 { // such as a restored part that has not started
+		return Plan{}, ErrNoMember
+	}
 	for _, dir := range c.Survivors {
 		if err := c.borrow(&p, meta, dir); err != nil {
 			return Plan{}, fmt.Errorf("%w: %s: %w", ErrSurvivor, dir, err)
 		}
 	}
 	for _, g := range p.Groups {
-		if g.damage != nil {
+		switch {
+		case g.damage == nil:
+		case c.Parts > 0: // another part may have the group
+			p.passOver(g, c.Dir)
+		default:
 			return Plan{}, g.damage
 		}
 	}
@@ -203,6 +219,9 @@ func Run(cfg Config) (plan Plan, cluster string, err error) {
 	if plan, err = cfg.plan(store); err != nil {
 		return plan, "", err
 	}
+	if cfg.Parts > 0 {
+		return plan, "", cfg.settlePart(store, &plan)
+	}
 	if missing := plan.missing(); len(missing) > 0 {
 		return plan, "", fmt.Errorf("%w: missing groups %v", ErrIncomplete, missing)
 	}
@@ -232,8 +251,11 @@ func Run(cfg Config) (plan Plan, cluster string, err error) {
 		}
 	}
 	// The metadata come last: a start before that finds no leader of them.
-	goOn := func(uint64) [][]byte {
-		return [][]byte{metadata.Encode(&metadata.Recover{Cluster: id, Node: plan.Node}, 0)}
+	goOn := func(uint64) (commands [][]byte) {
+		if !plan.listed {
+			commands = append(commands, metadata.Encode(&metadata.Join{Node: metadata.Node{ID: plan.Node, Supports: metadata.ProgramVersion}}, 0))
+		}
+		return append(commands, metadata.Encode(&metadata.Recover{Cluster: id, Node: plan.Node}, 0))
 	}
 	if err := raftlog.Recover(cfg.logs(store), raftlog.MetadataGroup, plan.Node, goOn); err != nil {
 		return plan, "", err

@@ -485,7 +485,9 @@ type Greeting struct {
 	// Distinguishes this process from others that use the same node ID.
 	Start uint64 `protobuf:"fixed64,5,opt,name=start,proto3" json:"start,omitempty"`
 	// In a response: the leader of the metadata group, if known.
-	Leader        string `protobuf:"bytes,6,opt,name=leader,proto3" json:"leader,omitempty"`
+	Leader string `protobuf:"bytes,6,opt,name=leader,proto3" json:"leader,omitempty"`
+	// In a response to a node without a cluster: JSON, as described in docs/format/parts.md.
+	Parts         []byte `protobuf:"bytes,7,opt,name=parts,proto3" json:"parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -560,6 +562,13 @@ func (x *Greeting) GetLeader() string {
 		return x.Leader
 	}
 	return ""
+}
+
+func (x *Greeting) GetParts() []byte {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
 }
 
 type PledgeRequest struct {
@@ -863,14 +872,15 @@ const file_node_v1_broker_proto_rawDesc = "" +
 	"\n" +
 	"KnownEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x98\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xae\x01\n" +
 	"\bGreeting\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\tR\acluster\x12\x16\n" +
 	"\x06expect\x18\x04 \x01(\rR\x06expect\x12\x14\n" +
 	"\x05start\x18\x05 \x01(\x06R\x05start\x12\x16\n" +
-	"\x06leader\x18\x06 \x01(\tR\x06leader\"=\n" +
+	"\x06leader\x18\x06 \x01(\tR\x06leader\x12\x14\n" +
+	"\x05parts\x18\a \x01(\fR\x05parts\"=\n" +
 	"\rPledgeRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\"\x10\n" +

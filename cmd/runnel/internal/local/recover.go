@@ -33,12 +33,13 @@ func ClusterRecover(std cli.Stdio) *cobra.Command {
 			return nil
 		},
 	})
+	addPart(s, "`NUMBER/COUNT` of this node among the survivors that recover together, each on its own disk, e.g. 2/3", &r.part, &r.parts)
 	s.AddSwitch("unsafe", "perform the recovery, and lose the data that only the lost nodes had", &r.unsafe)
 	s.AddSwitch("yes", "skip the confirmation prompt", &r.yes)
 	cli.AddOutput(s, &r.output)
 	cmd := &cobra.Command{
 		Use:   "recover",
-		Short: "Recover from one node after a permanent loss of quorum",
+		Short: "Recover from surviving nodes after a permanent loss of quorum",
 		Long: `Turn the stopped node in --data-dir into a single-node cluster with a new cluster ID. All other nodes are removed
 permanently, and data that only they had is lost, including acknowledged records. This is a last resort: bring back
 a quorum if you can, and check whether a backup has more data.
@@ -50,10 +51,15 @@ cluster with more nodes than replicas, no single node has every group.
 Afterwards, start the node as usual, then start new nodes with empty data directories and --join. An interrupted
 recovery can be repeated. Sequence numbers that the lost nodes may have assigned are never reused.
 
+If the data does not fit on one disk, run the command with --part and --unsafe on every survivor instead. Then start
+them and their replacements with --bootstrap-expect set to the number of nodes, and --join listing them all. Each
+group continues from its most up-to-date replica, and no replica is changed until all nodes have met.
+
 Recovery pauses triggers and the SQL applications that call functions, in case the other nodes still run them. The
 command lists them. Resume them with "runnel cluster resume".`,
 		Example: `  runnel cluster recover --data-dir /var/lib/runnel            # show what would be kept
-  runnel cluster recover --data-dir /var/lib/runnel --unsafe   # recover`,
+  runnel cluster recover --data-dir /var/lib/runnel --unsafe   # recover
+  runnel cluster recover --data-dir /var/lib/runnel --unsafe --part 2/3   # on the second of three survivors`,
 		Args: cobra.NoArgs,
 	}
 	return cli.Bind(cmd, s, func(_ context.Context, _ []string) error {
@@ -65,11 +71,15 @@ type recoverCmd struct {
 	std         cli.Stdio
 	dir, output string
 	survivors   []string
+	part, parts int
 	unsafe, yes bool
 }
 
 func (r *recoverCmd) run() error {
-	cfg := recovery.Config{Dir: r.dir, Survivors: r.survivors, Random: rand.Reader, Now: time.Now}
+	if r.parts > 0 && len(r.survivors) > 0 {
+		return cli.Usage("--part and --survivors cannot be combined; run the command with --part on each survivor")
+	}
+	cfg := recovery.Config{Dir: r.dir, Survivors: r.survivors, Part: r.part, Parts: r.parts, Random: rand.Reader, Now: time.Now}
 	cfg.Copying = func(g recovery.Group) { fmt.Fprintf(r.std.Err, "copying group %d from %s\n", g.ID, cli.Home(g.From)) }
 	plan, err := recovery.Look(cfg)
 	if err != nil {
@@ -94,6 +104,9 @@ func (r *recoverCmd) run() error {
 	if err != nil {
 		return r.failure(err)
 	}
+	if r.parts > 0 {
+		return r.reportPart(&plan)
+	}
 	paused := listPaused(r.std, r.dir)
 	if r.output == "json" {
 		view := viewOfPlan(&plan, cluster)
@@ -105,6 +118,15 @@ func (r *recoverCmd) run() error {
 	return nil
 }
 
+func (r *recoverCmd) reportPart(plan *recovery.Plan) error {
+	if r.output == "json" {
+		return cli.PrintJSON(r.std.Out, viewOfPlan(plan, ""))
+	}
+	fmt.Fprintf(r.std.Out, "\nthe node has left its cluster and is now part %d/%d of a new one\n", r.part, r.parts)
+	printPartSteps(r.std, r.dir, r.parts)
+	return nil
+}
+
 // confirm has a person name the node, unless --yes was given.
 func (r *recoverCmd) confirm(node string) error {
 	if r.yes {
@@ -113,7 +135,7 @@ func (r *recoverCmd) confirm(node string) error {
 	if !cli.Terminal(r.std.In) {
 		return cli.Usage("cannot ask for confirmation: standard input is not a terminal; add --yes")
 	}
-	fmt.Fprintf(r.std.Err, "\nData that only the other nodes have will be lost. Type this node's ID to continue: ")
+	fmt.Fprintf(r.std.Err, "\nData that only the lost nodes have will be lost. Type this node's ID to continue: ")
 	line, _ := bufio.NewReader(r.std.In).ReadString('\n')
 	if strings.TrimSpace(line) != node {
 		return &cli.Failure{Code: cli.ExitFailed, Err: errors.New("the ID does not match; nothing was changed"), Hint: ""}
@@ -132,7 +154,7 @@ func (r *recoverCmd) failure(err error) error {
 	case errors.Is(err, storage.ErrNotFound):
 		return &cli.Failure{Code: cli.ExitNotFound, Err: fmt.Errorf("%s is not a node's data directory", r.dir), Hint: `Specify the --data-dir that "runnel server" was started with.`}
 	case errors.Is(err, recovery.ErrIncomplete):
-		return &cli.Failure{Code: cli.ExitInUse, Err: err, Hint: "Pass the data directories of the other surviving nodes with --survivors, or restore a backup."}
+		return &cli.Failure{Code: cli.ExitInUse, Err: err, Hint: "Pass the data directories of the other surviving nodes with --survivors, recover each of them with --part, or restore a backup."}
 	case errors.Is(err, recovery.ErrNoMember), errors.Is(err, recovery.ErrAlone):
 		return &cli.Failure{Code: cli.ExitInUse, Err: err, Hint: "Start the node without recovery."}
 	}
@@ -160,7 +182,11 @@ func (r *recoverCmd) show(p *recovery.Plan) error {
 	for _, replica := range p.PassedOver {
 		fmt.Fprintln(r.std.Out, "skipped:", replica)
 	}
-	fmt.Fprintln(r.std.Out, "\nRecovery permanently removes these nodes and loses any entries they have beyond those above:")
+	if r.parts > 0 {
+		fmt.Fprintln(r.std.Out, "\nRecovery loses the entries that only these nodes have, unless they become parts too:")
+	} else {
+		fmt.Fprintln(r.std.Out, "\nRecovery permanently removes these nodes and loses any entries they have beyond those above:")
+	}
 	t = cli.NewTable(r.std.Out)
 	for _, n := range p.Lost {
 		t.Row("  "+n.ID, cli.Dash(n.Zone), cli.Dash(n.Peer))

@@ -348,7 +348,7 @@ func NodeFailure(cfg *config.Node, err error) error {
 			Hint: "If other nodes have replicas, restart the node, which repairs it; if it exits again, replace it. " +
 				`Otherwise find the corruption with "runnel inspect ` + cfg.DataDir + `", and restore the directory from a copy.`,
 		}
-	case errors.Is(err, node.ErrOtherCluster), errors.Is(err, node.ErrRefused):
+	case errors.Is(err, node.ErrOtherCluster), errors.Is(err, node.ErrRefused), errors.Is(err, node.ErrParts):
 		return &cli.Failure{Code: cli.ExitUsage, Err: err}
 	case errors.Is(err, node.ErrDisk):
 		return &cli.Failure{Code: cli.ExitSync, Err: fmt.Errorf("the disk of %s failed: %w", cfg.DataDir, err), Hint: "No acknowledged data was lost. Check the system log for disk errors, then restart the node."}
