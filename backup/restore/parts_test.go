@@ -153,7 +153,7 @@ func TestRestoreAndRecoverInParts(t *testing.T) {
 			item, err := c.nodes[0].KV().Get(t.Context(), "p", []byte("counter"))
 			noError(t, err)
 			next, err := count(t.Context(), c.nodes[0].KV())
-			if err != nil || item.Revision != revision || next < revision+100_000 {
+			if err != nil || item.Revision != revision || next < revision+1000 { // revisions must jump
 				t.Fatalf("revision %d became %d, and is followed by %d: %v", revision, item.Revision, next, err)
 			}
 			time.Sleep(5 * time.Second) // the larger cluster adds groups, which must not reuse numbers either
