@@ -1,6 +1,15 @@
 package raftlog
 
-import "context"
+import (
+	"context"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/lib/retry"
+)
+
+// eagerVerifications is how often ConfirmLeader verifies without a pause. The library also counts
+// non-voters, so its verifications can keep succeeding at once while a voter is silent.
+const eagerVerifications = 8
 
 // ConfirmLeader is VerifyLeader that also holds across a pause of this process. The library counts
 // any successful response towards a verification, even one to a request that was sent before it,
@@ -12,7 +21,7 @@ func (g *Group) ConfirmLeader(ctx context.Context) error {
 		return ErrNotLeader
 	}
 	mark := g.transport.peers.requests.Load()
-	for {
+	for attempt := 1; ; attempt++ {
 		if err := g.VerifyLeader(ctx); err != nil {
 			return err
 		}
@@ -22,6 +31,9 @@ func (g *Group) ConfirmLeader(ctx context.Context) error {
 		}
 		if confirmed {
 			return nil
+		}
+		if attempt >= eagerVerifications && !retry.Sleep(ctx, time.Millisecond) {
+			return ctx.Err()
 		}
 	}
 }
