@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster/kind"
+	"github.com/runnel-io/runnel/internal/domain/floordoc"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/inspect"
 	"github.com/runnel-io/runnel/raftlog"
@@ -197,7 +198,7 @@ func (b *building) raise() error {
 			return fmt.Errorf("restore group %d: continue from %d: %w", g.id, floor, err)
 		}
 	}
-	return nil
+	return b.setDocument(floordoc.Encode(floor))
 }
 
 // raiseGroup applies the kind's Raise command as if it were part of the last entry

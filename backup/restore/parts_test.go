@@ -181,7 +181,8 @@ func TestRestoreAndRecoverInParts(t *testing.T) {
 func TestWrongPartsChangeNothing(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
-		old, l, to := start(t, 1, ""), newLedger(), backup.Dir(t.TempDir())
+		firstRelease := func(cfg *node.Config) { cfg.Broker.Supports = 3 } // parts must not need a newer format
+		old, l, to := start(t, 1, "", firstRelease), newLedger(), backup.Dir(t.TempDir())
 		old.create(t, "s", 2)
 		noError(t, old.put(t.Context(), l, "s", "s", 40, 100))
 		dirs, again, other := tempDirs(t, 2), tempDirs(t, 2), tempDirs(t, 2)

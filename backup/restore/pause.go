@@ -26,11 +26,15 @@ func (b *building) pauseDelivery() (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	doc := metadata.Document{Name: paused.Document, Version: 1, Value: value, ChangedMs: b.Now().UnixMilli()}
+	return len(ids), b.setDocument(paused.Document, value)
+}
+
+func (b *building) setDocument(name string, value []byte) error {
+	doc := metadata.Document{Name: name, Version: 1, Value: value, ChangedMs: b.Now().UnixMilli()}
 	batch := b.store.NewBatch()
 	defer batch.Close()
 	batch.Set(doc.Row())
-	return len(ids), batch.Commit(true)
+	return batch.Commit(true)
 }
 
 // pausedBefore returns the delivery streams that were paused when the backup was taken.

@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster/kind"
+	"github.com/runnel-io/runnel/internal/domain/floordoc"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/logstore"
@@ -251,7 +252,9 @@ func Run(cfg Config) (plan Plan, cluster string, err error) {
 		}
 	}
 	// The metadata come last: a start before that finds no leader of them.
-	goOn := func(uint64) (commands [][]byte) {
+	goOn := func(uint64) [][]byte {
+		name, value := floordoc.Encode(floor)
+		commands := [][]byte{metadata.Encode(&metadata.SetDocument{Name: name, Value: value}, 0)}
 		if !plan.listed {
 			commands = append(commands, metadata.Encode(&metadata.Join{Node: metadata.Node{ID: plan.Node, Supports: metadata.ProgramVersion}}, 0))
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/cluster/kind"
+	"github.com/runnel-io/runnel/internal/domain/floordoc"
 	"github.com/runnel-io/runnel/internal/domain/parts"
 	"github.com/runnel-io/runnel/raftlog"
 )
@@ -107,6 +108,8 @@ func (a applier) foundingCommands() (commands [][]byte, err error) {
 			}
 		}
 	}
+	name, value := floordoc.Encode(a.Plan.Floor)
+	add(&metadata.SetDocument{Name: name, Value: value})
 	join(true)
 	var placed []string // restored metadata has its new ID already, and no nodes or placements
 	if a.Part.Backup == "" {
