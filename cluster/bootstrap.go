@@ -47,12 +47,7 @@ var bootstrappedKey = key.Node("metadata-bootstrapped")
 
 // MarkBootstrapped records in a new node's store that its groups were seeded, so that the node does
 // not bootstrap them.
-func MarkBootstrapped(store *storage.Store) error {
-	batch := store.NewBatch()
-	defer batch.Close()
-	batch.Set(bootstrappedKey, []byte{1})
-	return batch.Commit(true)
-}
+func MarkBootstrapped(store *storage.Store) error { return setFlag(store, bootstrappedKey) }
 
 // errMetadataLost prevents a node whose metadata log has disappeared from starting.
 var errMetadataLost = stream.Wrap(stream.CodeCorrupt, storage.ErrCorrupt, "this node's metadata log is missing, although the node had one before")
