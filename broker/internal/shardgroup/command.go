@@ -60,6 +60,11 @@ func (svc *Service) handleDo(ctx context.Context, c doCall) (doAnswer, error) {
 	if c.Expiry && !g.MayExpire() {
 		return doAnswer{}, ErrClockUnconfirmed
 	}
+	if _, prepares := command.(shardlog.Prepare); prepares {
+		if err := svc.raiseToFloor(ctx, g); err != nil {
+			return doAnswer{}, err
+		}
+	}
 	a, err := g.Coalescer.Do(ctx, command)
 	if err != nil {
 		return doAnswer{}, err

@@ -36,7 +36,7 @@ func (d *Server) Settings() *Settings {
 	s.Add(Setting{Name: "join", Usage: "comma-separated peer `ADDRESSES` of the cluster's nodes; may include this node's own", Default: "", Parse: addresses(&d.Join)})
 	s.Add(Setting{
 		Name: "bootstrap-expect", Usage: "`COUNT` of nodes that bootstrap a new cluster, the same on each of them; 0 joins an existing cluster", Default: "0",
-		Parse: Int(&d.Expect, 0, 9),
+		Parse: Int(&d.Expect, 0, 256),
 	})
 	s.Add(Setting{Name: "zone", Usage: "`NAME` of this node's failure domain; replicas are spread across zones", Default: "", Parse: optional(&d.Zone)})
 	for _, a := range []struct {
