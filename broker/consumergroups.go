@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/broker/internal/coordinator"
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -114,4 +115,16 @@ func (b *Broker) ShardLag(group uint32, id stream.ShardID, next stream.Position)
 // GroupActivities returns the counters of the consumer groups that this node coordinates.
 func (b *Broker) GroupActivities() []GroupActivity {
 	return b.coordinator.GroupActivities()
+}
+
+// UsesRosters reports whether services may limit which nodes join their consumer groups. It is false on
+// a standalone node, and while the cluster may have nodes of a release that joins all groups.
+func (b *Broker) UsesRosters() bool {
+	return !b.cluster.Standalone() && b.Topology().Version >= metadata.VersionRepair
+}
+
+// Draining reports whether this node is being drained, and should leave its work to others.
+func (b *Broker) Draining() bool {
+	self, _ := b.Topology().Node(b.cluster.NodeID())
+	return self.State == metadata.NodeDraining
 }

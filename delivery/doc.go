@@ -1,7 +1,7 @@
 // Package delivery carries the records of streams to where delivery streams say.
 //
-// An Engine runs on every node. For each delivery stream it is a member of a consumer
-// group of the stream that the records come from: the group shares the shards between the
+// An Engine runs on every node. For each delivery stream that its Roster gives it, it is a member of a
+// consumer group of the stream that the records come from: the group shares the shards between the
 // nodes and keeps how far each has come. A worker reads a shard, gathers records until
 // there are enough or they have waited long enough, and hands them to the destination as a
 // batch.

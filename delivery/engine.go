@@ -51,6 +51,7 @@ type Config struct {
 	Streams Streams
 	Source  Source
 	Open    Open
+	Roster  Roster // if nil, this node joins the groups of all delivery streams
 	// Incarnation tells which stream bears a name now, as far as Source knows; 0 for none. It does
 	// not block. nil: names are not used again.
 	Incarnation func(name string) stream.StreamID
@@ -139,6 +140,9 @@ func (e *Engine) run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	e.forgetPipelines()
+	if e.cfg.Roster != nil {
+		running.Go(supervise.Func(ctx, func() { e.cfg.Roster.Run(ctx, e.reviewAll) }))
+	}
 	for {
 		streams, changed := e.cfg.Streams.Running()
 		e.follow(ctx, &running, streams)
@@ -170,12 +174,11 @@ func (e *Engine) follow(ctx context.Context, running *sync.WaitGroup, streams []
 		there[s.ID] = true
 		if p := e.pipelines[s.ID]; p != nil {
 			p.stream.Store(s)
-			if e.cfg.Paused(s.ID) != p.pausedFor() {
-				p.member.Hurry()
-			}
+			p.review()
 			continue
 		}
 		p := newPipeline(e, s)
+		p.review()
 		ctx, cancel := context.WithCancel(ctx)
 		p.stop = cancel
 		e.pipelines[s.ID] = p

@@ -93,6 +93,7 @@ func (p *pipeline) beginRetry(ctx context.Context) (_ context.Context, end func(
 		p.retries = map[chan struct{}]context.CancelFunc{}
 	}
 	p.retries[ended] = cancel
+	p.member.Hurry() // see needed
 	return ctx, func() {
 		cancel()
 		p.mu.Lock()

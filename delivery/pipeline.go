@@ -24,6 +24,8 @@ type pipeline struct {
 	stop   context.CancelFunc
 	member groupmember.Member[client.HeldLease, *worker]
 	source stream.StreamID // that the leases of the workers are of; beats own it
+	joined time.Time       // zero while outside the group; beats own it
+	chosen atomic.Bool     // by the Roster
 
 	mu      sync.Mutex
 	counts  counts
@@ -74,8 +76,14 @@ func (p *pipeline) sooner(d time.Duration) time.Duration {
 
 // beat tells the group what this node works on, and does what it answers.
 func (p *pipeline) beat(ctx context.Context) (next time.Duration, err error) {
-	if p.checkPause(ctx) {
+	switch paused := p.checkPause(ctx); {
+	case !p.needed():
+		p.leave(ctx)
+		return groupmember.UntilHurried, nil
+	case paused:
 		return p.sooner(pausedPoll), nil
+	case p.joined.IsZero():
+		p.joined = time.Now()
 	}
 	s := p.stream.Load()
 	if now := p.incarnation(); now != p.source {
@@ -114,6 +122,9 @@ func (p *pipeline) beat(ctx context.Context) (next time.Duration, err error) {
 	}
 	for _, l := range leases.Leases {
 		p.member.Start(l.Shard, l.HeldLease, func() *worker { return p.begin(ctx, l) })
+	}
+	if len(leases.Leases) == 0 { // the node that this one replaces may be about to leave
+		leases.Next = min(leases.Next, max(time.Second, time.Since(p.joined)/2))
 	}
 	return p.sooner(max(leases.Next, 100*time.Millisecond)), nil
 }
@@ -189,6 +200,10 @@ func (p *pipeline) leave(ctx context.Context) {
 	p.giveBack(nil)
 	p.member.EndSession()
 	p.closeAllRoutes()
+	if p.joined.IsZero() {
+		return
+	}
+	p.joined = time.Time{}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewell)
 	defer cancel()
 	s := p.stream.Load()

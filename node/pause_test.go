@@ -31,7 +31,8 @@ func (b *slowBucket) Put(ctx context.Context, o destination.Object) error {
 	return b.Store.Put(context.WithoutCancel(ctx), o)
 }
 
-// deliverSlowly starts three nodes with the delivery stream "d".
+// deliverSlowly starts three nodes with the delivery stream "d". Its source has three shards, so that
+// every node is a member of its consumer group.
 func deliverSlowly(t *testing.T) ([]*testcluster.Node, *slowBucket) {
 	store, err := directory.Open(t.TempDir())
 	if err != nil {
@@ -43,7 +44,8 @@ func deliverSlowly(t *testing.T) ([]*testcluster.Node, *slowBucket) {
 		cfg.Delivery.Buckets = func(string, string) (destination.Store, error) { return bucket, nil }
 	})
 	c := nodes[0].Client(t)
-	if err := c.CreateDelivery(t.Context(), "d", "", client.Bucket{Name: "lake", BufferMiB: 1}); err != nil {
+	testcluster.Create(t, c, "s", 3)
+	if err := c.CreateDelivery(t.Context(), "d", "s", client.Bucket{Name: "lake", BufferMiB: 1}); err != nil {
 		t.Fatal(err)
 	}
 	testenv.Eventually(t, "the delivery stream is active", func() bool {
@@ -55,8 +57,8 @@ func deliverSlowly(t *testing.T) ([]*testcluster.Node, *slowBucket) {
 
 func putForDelivery(t *testing.T, c *client.Client) {
 	t.Helper()
-	if results, err := c.PutDelivery(t.Context(), "d", [][]byte{[]byte("line\n")}); err != nil || results[0].Err != nil {
-		t.Fatal(err, results)
+	if _, err := c.Put(t.Context(), "s", client.Record{PartitionKey: "k", Data: []byte("line\n")}); err != nil {
+		t.Fatal(err)
 	}
 }
 

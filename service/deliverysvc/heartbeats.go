@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/internal/service/roster"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -16,6 +17,7 @@ import (
 type directHeartbeats struct {
 	delivery.Source
 	broker *broker.Broker
+	roster *roster.Roster
 }
 
 // directTimeout leaves most of a session timeout for the fallback.
@@ -26,7 +28,10 @@ func (d directHeartbeats) Heartbeat(ctx context.Context, name string, h client.H
 	if beat, ok := brokerHeartbeat(h); ok {
 		brief, cancel := context.WithTimeout(ctx, directTimeout)
 		defer cancel()
-		if leases, err := d.broker.Heartbeat(brief, name, h.Group, beat); err == nil {
+		leases, err := d.broker.Heartbeat(brief, name, h.Group, beat)
+		// Another node may be able to reach the coordinator, but would not find a missing stream either.
+		d.roster.SetDeclined(h.Group, err != nil && !h.Leave && stream.CodeOf(err) != stream.CodeNotFound)
+		if err == nil {
 			return clientLeases(leases), nil
 		}
 	}

@@ -30,6 +30,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/secrets"
 	"github.com/runnel-io/runnel/delivery/setaside"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/service/roster"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -110,6 +111,7 @@ func (s *Service) Register(r *service.Registry) error {
 		},
 	})
 	s.registerStatus(r)
+	nodes := roster.New(s.broker, supervise.Delivery, func() bool { return !s.BucketsUnshared() })
 	defer s.registerHealth(r)                           // once s.engine is set
 	defer callAwaitPause.Handle(s.broker, s.awaitPause) // once s.engine is set
 	if s.cfg.Buckets == nil {
@@ -122,9 +124,9 @@ func (s *Service) Register(r *service.Registry) error {
 	places := s.places()
 	places.Called = newFunctionMetrics(r.Metrics(), s.exists).count
 	s.engine = delivery.New(delivery.Config{
-		Streams: &activeStreams{broker: s.broker, log: s.log}, Source: s.source(c), Open: places.Open, Paused: s.PauseReason, Node: s.env.NodeID,
+		Streams: &activeStreams{broker: s.broker, log: s.log}, Source: s.source(c, nodes), Open: places.Open, Paused: s.PauseReason, Node: s.env.NodeID,
 		Incarnation: s.broker.Incarnation, Memory: s.cfg.Memory, Plan: s.env.Memory, Trace: s.env.Trace, Logger: s.log, Observe: s.OnEvent,
-		ReadBarrier: s.broker.Cluster().ReadBarrier, Logs: s.env.Logs, Home: home,
+		ReadBarrier: s.broker.Cluster().ReadBarrier, Logs: s.env.Logs, Home: home, Roster: nodes,
 	})
 	registerEngineMetrics(r.Metrics(), s.engine.Status, s.broker.GroupLags)
 	return nil

@@ -9,16 +9,17 @@ import (
 	"github.com/runnel-io/runnel/delivery"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/service/roster"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // source returns the Source that the delivery engine reads streams through.
-func (s *Service) source(c *client.Client) delivery.Source {
+func (s *Service) source(c *client.Client, nodes *roster.Roster) delivery.Source {
 	subscribe := func(ctx context.Context, name, shard string, from broker.From, terms broker.Terms) (subscription, error) {
 		return s.broker.SubscribeOn(ctx, name, shard, from, terms)
 	}
 	reads := directReads{delivery.FromClient(c, s.broker), subscribe, newReadMemory(s.env.Memory.Share(memory.ServiceReads))}
-	source := directHeartbeats{reads, s.broker}
+	source := directHeartbeats{reads, s.broker, nodes}
 	if !s.env.Strict {
 		return source
 	}

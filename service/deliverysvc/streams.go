@@ -2,6 +2,7 @@ package deliverysvc
 
 import (
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
@@ -10,15 +11,20 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 )
 
-// activeStreams tells the engine which delivery streams to run. It is not safe for concurrent use.
+// activeStreams tells the engine which delivery streams to run. It is safe for concurrent use, because
+// readers of dead letters call it too.
 type activeStreams struct {
 	broker *broker.Broker
 	log    *slog.Logger
-	known  map[uint64]*delivery.Stream // by ID, so that a change of one does not decode all again
+
+	mu    sync.Mutex
+	known map[uint64]*delivery.Stream // by ID, so that a change of one does not decode all again
 }
 
 // Running implements delivery.Streams.
 func (d *activeStreams) Running() (streams []delivery.Stream, changed <-chan struct{}) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	active, changed := d.broker.ActiveDeliveries()
 	streams = make([]delivery.Stream, 0, len(active))
 	for i := range active {

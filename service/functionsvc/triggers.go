@@ -25,7 +25,7 @@ type triggers struct {
 
 func (t *triggers) Register(r *service.Registry) error {
 	t.poller = poller.New(t.functions.env, t.functions.mappings, t.functions.invoker)
-	t.watcher.Registry = t.functions.mappings
+	t.watcher.Registry, t.watcher.Chosen = t.functions.mappings, t.poller.Chosen
 	board := t.functions.env.Broker.Cluster().Health()
 	board.Add(t.watcher.Conditions)
 	board.AddResumer(t.functions.mappings.ResumeRestored)

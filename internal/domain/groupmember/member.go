@@ -18,12 +18,16 @@ package groupmember
 
 import (
 	"context"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 )
+
+// UntilHurried is what Beat returns while the node is outside the group. The Member then has no timer.
+const UntilHurried time.Duration = math.MaxInt64
 
 // Worker processes one shard under one lease.
 type Worker interface {
@@ -71,9 +75,14 @@ func (m *Member[L, W]) run(ctx context.Context, failures int, leave func()) {
 	m.wake.Store(&wake) // before the heartbeat, which sees the workers that have ended until now
 	next := m.Session
 	defer func() { // also after a panic, or leave would never be called
-		timer := time.AfterFunc(next, supervise.Func(ctx, wake))
+		var timer *time.Timer
+		if next != UntilHurried {
+			timer = time.AfterFunc(next, supervise.Func(ctx, wake))
+		}
 		context.AfterFunc(due, supervise.Func(ctx, func() {
-			timer.Stop()
+			if timer != nil {
+				timer.Stop()
+			}
 			m.run(ctx, failures, leave)
 		}))
 	}()

@@ -24,6 +24,8 @@ const (
 // Watcher finds the mappings that do not process their records. It is safe for concurrent use.
 type Watcher struct {
 	Registry *Registry
+	// Chosen selects the mappings that this node checks.
+	Chosen func(*Mapping) bool
 
 	stalled atomic.Pointer[map[mappingVersion]health.Condition]
 }
@@ -68,7 +70,7 @@ func (w *Watcher) Run(ctx context.Context) {
 }
 
 func (w *Watcher) check(ctx context.Context, m *Mapping) (c health.Condition, stalled bool) {
-	if m.Deleted || m.restored {
+	if m.Deleted || m.restored || !w.Chosen(m) {
 		return c, false
 	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.QueryTimeout)

@@ -104,6 +104,7 @@ func (m *member) run(node, current context.Context) {
 // step sends a heartbeat, or leaves the group if this node has no work in it.
 func (m *member) step(ctx, current context.Context) (next time.Duration, finished bool, err error) {
 	active := m.active(current)
+	defer func() { m.roster.SetDeclined(m.def.Group(), m.hasStream() && (!active || err != nil)) }()
 	if !active {
 		m.drain(updateGrace)
 	}
@@ -118,9 +119,11 @@ func (m *member) step(ctx, current context.Context) (next time.Duration, finishe
 	return next, false, err
 }
 
+func (m *member) hasStream() bool { return m.env.Broker.Incarnation(m.def.Stream) == m.def.StreamID }
+
 // active reports whether this node should take shards.
 func (m *member) active(current context.Context) bool {
-	if current.Err() != nil || m.env.Broker.Incarnation(m.def.Stream) != m.def.StreamID {
+	if current.Err() != nil || !m.hasStream() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(current, session/10)

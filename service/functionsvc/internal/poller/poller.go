@@ -1,7 +1,7 @@
 // Package poller runs event source mappings: it reads their streams and invokes their functions.
 //
 //	Poller   one on each node; follows the definitions
-//	member   one for each enabled mapping; holds leases in the mapping's consumer group
+//	member   one for each enabled mapping that the roster gives this node; holds leases in its consumer group
 //	shard    one for each lease; collects the progress of its lanes into a checkpoint
 //	lane     ParallelizationFactor for each shard; invokes the function with its share of the keys
 //
@@ -19,6 +19,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/service/roster"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
@@ -38,16 +39,19 @@ type Poller struct {
 	mappings *mapping.Registry
 	invoker  Invoker
 	budget   *budget
+	roster   *roster.Roster
 
 	idleCheckpoint time.Duration // idleCheckpointInterval, except in tests
 
 	mu    sync.Mutex
+	defs  []*mapping.Mapping
 	tasks map[string]*task // by UUID
 }
 
-// task serves one version of a mapping. It starts when the task of the previous version is done.
+// task serves one version of a mapping. It starts when the previous task of that mapping is done.
 type task struct {
 	def      *mapping.Mapping
+	chosen   bool      // if not, the task ends at once
 	counters *counters // shared by all versions
 	retire   context.CancelFunc
 	done     chan struct{}
@@ -59,8 +63,12 @@ func New(env *service.Env, mappings *mapping.Registry, functions Invoker) *Polle
 	return &Poller{
 		env: env, mappings: mappings, invoker: functions, tasks: map[string]*task{},
 		budget: newBudget(ctx, env.Memory), idleCheckpoint: idleCheckpointInterval,
+		roster: roster.New(env.Broker, supervise.Functions, nil),
 	}
 }
+
+// Chosen reports whether this node is among those that run a mapping.
+func (p *Poller) Chosen(def *mapping.Mapping) bool { return p.roster.Chosen(def.Stream, def.Group()) }
 
 // Run runs mappings until ctx ends, and then stores their checkpoints and hands over their shards.
 func (p *Poller) Run(ctx context.Context) { supervise.Loop(ctx, p.follow) }
@@ -70,24 +78,32 @@ func (p *Poller) follow(ctx context.Context) {
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	p.reconcile(ctx, nil, &running) // forgets the tasks of a run that has failed
-	p.mappings.Watch(ctx, func(all []*mapping.Mapping) { p.reconcile(ctx, all, &running) })
+	reconcile := func() { p.reconcile(ctx, &running) }
+	define := func(all []*mapping.Mapping) {
+		p.mu.Lock()
+		p.defs = all
+		p.mu.Unlock()
+		reconcile()
+	}
+	define(nil) // forgets the tasks of a run that has failed
+	running.Go(supervise.Func(ctx, func() { p.roster.Run(ctx, reconcile) }))
+	p.mappings.Watch(ctx, define)
 }
 
-func (p *Poller) reconcile(node context.Context, all []*mapping.Mapping, running *sync.WaitGroup) {
+func (p *Poller) reconcile(node context.Context, running *sync.WaitGroup) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	outdated := p.tasks
-	p.tasks = make(map[string]*task, len(all))
-	for _, def := range all {
-		old := outdated[def.UUID]
-		if old != nil && old.def.Version == def.Version && old.def.Deleted == def.Deleted {
+	p.tasks = make(map[string]*task, len(p.defs))
+	for _, def := range p.defs {
+		old, chosen := outdated[def.UUID], p.Chosen(def)
+		if old != nil && old.def.Version == def.Version && old.def.Deleted == def.Deleted && old.chosen == chosen {
 			p.tasks[def.UUID] = old
 			delete(outdated, def.UUID)
 			continue
 		}
 		current, retire := context.WithCancel(node)
-		t := &task{def: def, counters: new(counters), retire: retire, done: make(chan struct{})}
+		t := &task{def: def, chosen: chosen, counters: new(counters), retire: retire, done: make(chan struct{})}
 		if p.tasks[def.UUID] = t; old != nil {
 			t.counters = old.counters
 		}
@@ -96,7 +112,12 @@ func (p *Poller) reconcile(node context.Context, all []*mapping.Mapping, running
 			if old != nil {
 				<-old.done
 			}
+			if !chosen {
+				return
+			}
+			defer p.roster.SetDeclined(def.Group(), false)
 			supervise.Loop(node, func(attempt context.Context) { // a panic restarts only this mapping
+				defer p.roster.SetDeclined(def.Group(), true) // until it has restarted
 				serving, cancel := context.WithCancel(attempt)
 				defer cancel()
 				defer context.AfterFunc(current, cancel)()
