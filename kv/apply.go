@@ -34,11 +34,13 @@ type applier struct {
 	store storage.Reader
 	batch *storage.Batch
 	state rowform.Group
+	slots map[uint32]rowform.Slot
 	rows  rowform.Encoder
 
 	written  map[string]writtenItem // by storage key; also holds the items that were only read
 	cleared  []storage.Span         // ranges of items deleted, in order
 	counters [][]byte               // storage keys that were added to, in order
+	touched  []Partition            // see touch
 
 	outboxes map[outboxID]*rowform.Outbox // a row without events stands for no outbox
 	loaded   []outboxID                   // the keys of outboxes, in a deterministic order
@@ -52,7 +54,7 @@ type writtenItem struct {
 
 func newApplier(m *machine, b *storage.Batch) *applier {
 	return &applier{
-		group: m.group, store: m.store, batch: b, state: m.state,
+		group: m.group, store: m.store, batch: b, state: m.state, slots: m.slots,
 		written: map[string]writtenItem{}, outboxes: map[outboxID]*rowform.Outbox{},
 	}
 }
@@ -98,6 +100,9 @@ func (c txnsCommand) apply(a *applier) (any, error) {
 }
 
 func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, error) {
+	if !a.serves(p) {
+		return rejected(errMoved), nil
+	}
 	for i, c := range t.If {
 		item, err := a.current(key.KVItem(a.group, string(p), c.Key))
 		if err != nil {
@@ -116,11 +121,9 @@ func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, e
 
 	// Nothing has changed so far, and only a disk error, which halts the replica, can follow.
 	a.state.Revision++
+	a.touch(p)
 	for _, r := range t.DeleteRanges {
-		if span := r.span(a.group, p); bytes.Compare(span.Lo, span.Hi) < 0 {
-			a.batch.DeleteRange(span.Lo, span.Hi)
-			a.cleared = append(a.cleared, span)
-		}
+		a.deleteItems(r.span(a.group, p))
 	}
 	for _, item := range t.Delete {
 		k := key.KVItem(a.group, string(p), item)
@@ -128,9 +131,7 @@ func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, e
 		a.written[string(k)] = writtenItem{cleared: len(a.cleared)}
 	}
 	for _, put := range t.Put {
-		k := key.KVItem(a.group, string(p), put.Key)
-		a.set(k, &rowform.Item{Revision: a.state.Revision, Value: put.Value})
-		a.written[string(k)] = writtenItem{itemState: itemState{a.state.Revision, counterOf(put.Value)}, cleared: len(a.cleared)}
+		a.putItem(key.KVItem(a.group, string(p), put.Key), &rowform.Item{Revision: a.state.Revision, Value: put.Value})
 	}
 	for _, add := range t.Add {
 		if err := a.add(key.KVItem(a.group, string(p), add.Key), add.Delta); err != nil {
@@ -144,6 +145,18 @@ func (a *applier) applyTxn(p Partition, t *Txn, limits outboxLimits) (outcome, e
 		a.emit(outboxID{p, e.Stream}, e.record())
 	}
 	return outcome{Revision: a.state.Revision}, nil
+}
+
+func (a *applier) putItem(k []byte, item *rowform.Item) {
+	a.set(k, item)
+	a.written[string(k)] = writtenItem{itemState: itemState{item.Revision, counterOf(item.Value)}, cleared: len(a.cleared)}
+}
+
+func (a *applier) deleteItems(span storage.Span) {
+	if bytes.Compare(span.Lo, span.Hi) < 0 {
+		a.batch.DeleteRange(span.Lo, span.Hi)
+		a.cleared = append(a.cleared, span)
+	}
 }
 
 // current returns the state of the item at a storage key, which is zero if there is none.

@@ -74,6 +74,9 @@ func (s *Store) serveCommit(ctx context.Context, req commitRequest) (commitRespo
 	if !s.cluster.Topology().Complete(req.Group) {
 		return commitResponse{}, stream.Errorf(stream.CodeUnavailable, "key-value group %d does not have enough replicas yet; nothing was applied", req.Group)
 	}
+	if leads, _ := r.group.Raft.Leadership(); !leads { // a lagging follower would reject slots that the group serves
+		return commitResponse{}, cluster.ErrNoLeader
+	}
 	if !req.admitted {
 		release, err := s.forwarded.Admit(ctx, totalSize(req.Txns))
 		if err != nil {
@@ -91,6 +94,8 @@ func (s *Store) serveCommit(ctx context.Context, req commitRequest) (commitRespo
 		}
 		if err != nil {
 			outcomes[i] = rejected(stream.Errorf(stream.CodeValidation, "%v", err))
+		} else if !r.serves(p) {
+			outcomes[i] = rejected(errMoved)
 		} else if full := r.checkSpace(&t); full != nil {
 			outcomes[i] = rejected(full)
 		} else {
@@ -126,14 +131,14 @@ func (s *Store) serveScan(ctx context.Context, req scanRequest) (Page, error) {
 	if err := req.Query.check(); err != nil {
 		return Page{}, err
 	}
-	return readAt(ctx, s, req.Group, func(_ *replica, from storage.Reader) (Page, error) {
+	return readPartition(ctx, s, req.Group, req.Partition, func(_ *replica, from storage.Reader) (Page, error) {
 		return readPage(from, req.Group, req.Partition, req.Query)
 	})
 }
 
 func (s *Store) serveBacklog(ctx context.Context, req backlogRequest) (Backlog, error) {
 	id := outboxID{req.Partition, req.Stream}
-	return readAt(ctx, s, req.Group, func(r *replica, from storage.Reader) (Backlog, error) {
+	return readPartition(ctx, s, req.Group, req.Partition, func(r *replica, from storage.Reader) (Backlog, error) {
 		var o rowform.Outbox
 		if found, err := rowform.Load(from, id.key(req.Group), &o); err != nil || !found {
 			return Backlog{}, err

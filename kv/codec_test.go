@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/kv/internal/rowform"
+	"github.com/runnel-io/runnel/kv/internal/slots"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -44,6 +45,10 @@ var (
 		},
 		{advanceCommand{outboxID{"p", "s"}, 4, []bool{true, false}, goldenBatch}, "01 02 0170 0173 04 02 01 00 " + goldenBatchHex},
 		{raiseCommand{1 << 50}, "01 03 8080808080808002"},
+		{
+			slotCommand{slots.Command{Op: slots.Seal, Slot: 5, Epoch: 3, Source: slots.Mark{Opened: 2, Revision: 300, LastEvent: 9}, Rows: []byte("r")}},
+			"01 04 02 05 03 02 ac02 09 0172",
+		},
 	}
 	goldenRows = []struct {
 		key []byte
@@ -51,6 +56,7 @@ var (
 		hex string
 	}{
 		{rowform.GroupKey(7), &rowform.Group{Revision: 300, LastEvent: 7, Outboxes: 1}, "01 ac02 07 01 fffe2470"},
+		{rowform.SlotKey(7, 5), &rowform.Slot{Phase: rowform.Fenced, Epoch: 3, Opened: 2}, "01 01 03 02 034616d4"},
 		{key.KVItem(7, "p", []byte("e")), &rowform.Item{Revision: 300, Value: []byte("val")}, "01 ac02 76616c 702bd70b"},
 		{key.KVEvent(7, "p", "s", 5), &rowform.Event{PartitionKey: "k", Data: []byte("ev")}, "01 016b 6576 9284733a"},
 		{key.KVOutbox(7, "p", "s"), &rowform.Outbox{Revision: 4, Head: 5, Events: 2, Bytes: 134, Batch: goldenBatch}, "01 04 05 02 8601 " + goldenBatchHex + " 2f21e1fa"},
@@ -126,7 +132,7 @@ func TestEveryFlippedBitOfARowIsDetected(t *testing.T) {
 func TestGoldenGroupOf(t *testing.T) {
 	var got []uint32
 	for _, p := range []Partition{"a", "b", "c", "tables", "123456789"} {
-		got = append(got, groupOf(p, []uint32{10, 11, 12, 13}))
+		got = append(got, slots.InitialTable(10, 4).Group(rowform.SlotOf(p)))
 	}
 	if want := []uint32{10, 10, 13, 13, 13}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got groups %v, want %v", got, want)
@@ -144,6 +150,9 @@ func FuzzDecodeCommand(f *testing.F) {
 		}
 		if again, err := decodeCommand(c.encode()); err != nil || !reflect.DeepEqual(again, c) {
 			t.Fatalf("%+v is decoded again as %+v, %v", c, again, err)
+		}
+		if step, ok := c.(slotCommand); ok {
+			_ = step.Check() // must not panic
 		}
 		txns, _ := c.(txnsCommand)
 		for _, encoded := range txns.txns {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/kv/internal/rowform"
+	"github.com/runnel-io/runnel/kv/internal/slots"
 )
 
 const commandVersion = 1
@@ -13,6 +14,7 @@ const (
 	commandTxns    = 1
 	commandAdvance = 2
 	commandRaise   = 3
+	commandSlot    = 4 // needs format version 6
 )
 
 // command is the content of one log entry.
@@ -102,6 +104,8 @@ func decodeCommand(b []byte) (command, error) {
 		}
 	case number == commandRaise:
 		c = raiseCommand{floor: d.Uint64()}
+	case number == commandSlot:
+		c = slotCommand{slots.DecodeCommand(d)}
 	default:
 		return nil, fmt.Errorf("unknown command %d; upgrade Runnel", number)
 	}

@@ -4,8 +4,10 @@
 // # Partitions
 //
 // Every key belongs to a Partition, which is a namespace and the unit of atomicity. A partition
-// needs no creation. Its name alone decides which Raft group stores it, so a service spreads its
-// load by using several partitions.
+// needs no creation. One Raft group stores it at a time, so a service spreads its load by using
+// several partitions. As the cluster grows, partitions whose names have the same first segment and
+// number of segments, such as "queues/1" and "queues/2", are spread evenly over the groups. Callers
+// notice a move only as a delay and a change of leader.
 //
 // # Revisions
 //

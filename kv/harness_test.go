@@ -49,10 +49,10 @@ func (w *world) form(seed uint64) error {
 
 func (w *world) at(node int) *process { return w.At(node).App.(*process) }
 
-var retry = simcluster.Retry
+var eventually = simcluster.Retry
 
 func (w *world) createStream(name string, shards int) error {
-	err := retry("create "+name, func(ctx context.Context) error {
+	err := eventually("create "+name, func(ctx context.Context) error {
 		if err := w.at(0).Broker.CreateStream(ctx, broker.StreamSpec{Name: name, Shards: shards}); stream.CodeOf(err) != stream.CodeInUse {
 			return err
 		}
@@ -65,7 +65,7 @@ func (w *world) createStream(name string, shards int) error {
 }
 
 func (w *world) awaitActive(name string) error {
-	return retry("wait for "+name, func(ctx context.Context) error {
+	return eventually("wait for "+name, func(ctx context.Context) error {
 		info, err := w.at(0).Broker.DescribeStreamSummary(ctx, name)
 		if err == nil && info.Status != broker.StatusActive {
 			err = fmt.Errorf("it is %s", info.Status)
@@ -75,7 +75,7 @@ func (w *world) awaitActive(name string) error {
 }
 
 func (w *world) awaitDelivery(p Partition, name string) error {
-	return retry("deliver to "+name, func(ctx context.Context) error {
+	return eventually("deliver to "+name, func(ctx context.Context) error {
 		backlog, err := w.at(0).Backlog(ctx, p, name)
 		if err == nil && backlog.Events > 0 {
 			err = fmt.Errorf("partition %s has the backlog %+v", p, backlog)
@@ -87,7 +87,7 @@ func (w *world) awaitDelivery(p Partition, name string) error {
 // readStream returns the records of each shard. Parents come before their children.
 func (w *world) readStream(name string) (shards [][]stream.Record, err error) {
 	b := w.at(0).Broker
-	err = retry("read "+name, func(ctx context.Context) error {
+	err = eventually("read "+name, func(ctx context.Context) error {
 		infos, _, err := b.ListShards(ctx, name, broker.ShardFilter{}, -1, 10_000)
 		if err != nil {
 			return err
@@ -120,7 +120,7 @@ func (w *world) skipAnHour() error {
 	err := w.createStream("filler", 1)
 	for step := 0; step < 370 && err == nil; step++ {
 		w.Skip(10 * time.Second)
-		err = retry("put", func(ctx context.Context) error {
+		err = eventually("put", func(ctx context.Context) error {
 			results, err := w.at(0).Broker.Put(ctx, "filler", []broker.PutRecord{{PartitionKey: "k"}})
 			if err == nil {
 				err = results[0].Err

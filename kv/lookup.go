@@ -44,15 +44,18 @@ func (s *Store) lookup(ctx context.Context, req lookupRequest) ([]Item, error) {
 	if err := req.check(); err != nil {
 		return nil, err
 	}
-	group, exists, err := s.findGroup(ctx, req.Partition)
+	exists, err := s.findGroups(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var resp lookupResponse
 	switch {
 	case exists:
-		req.Group = group
-		if resp, err = atLeader(ctx, s, group, callLookup, req); err != nil {
+		resp, err = follow(ctx, s, req.Partition, func(group uint32) (lookupResponse, error) {
+			req.Group = group
+			return atLeader(ctx, s, group, callLookup, req)
+		})
+		if err != nil {
 			return nil, err
 		}
 	case len(req.Unchanged) > 0:
@@ -92,7 +95,7 @@ func (s *Store) serveLookup(ctx context.Context, req lookupRequest) (lookupRespo
 			return lookupResponse{}, err
 		}
 	}
-	return readAt(ctx, s, req.Group, func(r *replica, from storage.Reader) (lookupResponse, error) {
+	return readPartition(ctx, s, req.Group, req.Partition, func(r *replica, from storage.Reader) (lookupResponse, error) {
 		if len(req.Keys) <= 1 {
 			return req.read(from)
 		}

@@ -89,7 +89,7 @@ func TestWritersOnOneNodeDoNotConflict(t *testing.T) {
 
 func TestASlowWriterOnAnotherNodeDoesNotStarve(t *testing.T) {
 	inWorld(t, &world{size: 3}, func(t *testing.T, w *world) {
-		check(t, retry("write", func(ctx context.Context) error {
+		check(t, eventually("write", func(ctx context.Context) error {
 			_, err := incrementInTurn(ctx, w.at(0), 0)
 			return err
 		}))

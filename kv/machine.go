@@ -10,17 +10,20 @@ import (
 	"github.com/runnel-io/runnel/storage/key"
 )
 
-// machine is the state machine of one key-value group. It keeps only the group's counters in
-// memory. Readers use the store directly, where each batch of entries appears atomically.
+// machine is the state machine of one key-value group. It keeps only the group's counters and
+// slot states in memory. Readers use the store directly, where each batch of entries appears
+// atomically.
 type machine struct {
 	group uint32
 	store storage.Reader
 
 	// Used only by the goroutine that applies entries.
 	state   rowform.Group
+	slots   map[uint32]rowform.Slot // replaced, never modified
 	pending progress
 
-	revision atomic.Uint64 // state.revision, once published
+	revision       atomic.Uint64 // state.revision, once published
+	publishedSlots atomic.Pointer[map[uint32]rowform.Slot]
 	// observer, if set, is called after each batch is stored. It must not block. A replica sets it
 	// while entries are already being applied.
 	observer atomic.Pointer[func(progress)]
@@ -34,16 +37,27 @@ type progress struct {
 }
 
 func newMachine(group uint32, store storage.Reader) *machine {
-	return &machine{group: group, store: store}
+	m := &machine{group: group, store: store, slots: map[uint32]rowform.Slot{}}
+	m.publish()
+	return m
+}
+
+func (m *machine) publish() {
+	m.revision.Store(m.state.Revision)
+	m.publishedSlots.Store(new(m.slots))
 }
 
 // Restore implements raftlog.StateMachine.
 func (m *machine) Restore(r storage.Reader) error {
 	m.state, m.pending = rowform.Group{}, progress{}
-	if _, err := rowform.Load(r, rowform.GroupKey(m.group), &m.state); err != nil {
+	_, err := rowform.Load(r, rowform.GroupKey(m.group), &m.state)
+	if err == nil {
+		m.slots, err = rowform.LoadSlots(r, m.group)
+	}
+	if err != nil {
 		return fmt.Errorf("restore key-value group %d: %w", m.group, err)
 	}
-	m.revision.Store(m.state.Revision)
+	m.publish()
 	return nil
 }
 
@@ -62,13 +76,13 @@ func (m *machine) ApplyBatch(b *storage.Batch, entries []raftlog.Committed) ([]a
 		m.pending.bytes += len(e.Command)
 	}
 	a.finish()
-	m.state, m.pending.outboxes = a.state, a.loaded
+	m.state, m.slots, m.pending.outboxes = a.state, a.slots, a.loaded
 	return results, nil
 }
 
 // Published implements raftlog.StateMachine.
 func (m *machine) Published(index uint64) {
-	m.revision.Store(m.state.Revision)
+	m.publish()
 	m.pending.index = index
 	if observe := m.observer.Load(); observe != nil {
 		(*observe)(m.pending)

@@ -96,7 +96,7 @@ func (c advanceCommand) apply(a *applier) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Events == 0 || o.Revision != c.revision || len(o.Batch.Parts) != len(c.delivered) {
+	if !a.serves(c.outbox.partition) || o.Events == 0 || o.Revision != c.revision || len(o.Batch.Parts) != len(c.delivered) {
 		return uint64(0), nil
 	}
 	// A batch is a prefix of the outbox. So the oldest event that remains is the first of an

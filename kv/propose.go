@@ -39,11 +39,15 @@ func (r *replica) checkSpace(t *Txn) *stream.Error {
 	if len(t.Put)+len(t.Emit) == 0 {
 		return nil
 	}
+	return r.checkRoom(t.Size())
+}
+
+func (r *replica) checkRoom(size int) *stream.Error {
 	describe := func(m raftlog.Member) (string, bool) { return m.Node, m.Voter }
 	if err := health.CheckSpace(r.store.cluster.Health().Disks(), r.group.Raft.Members, describe); err != nil {
 		return stream.Errorf(stream.CodeDiskFull, "%v; nothing was applied", err)
 	}
-	switch err := r.disk.CheckWritable(int64(t.Size())); {
+	switch err := r.disk.CheckWritable(int64(size)); {
 	case errors.Is(err, storage.ErrDiskFull):
 		return stream.Wrap(stream.CodeDiskFull, err, "the leader's disk is full; nothing was applied")
 	case err != nil:

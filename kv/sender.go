@@ -133,6 +133,11 @@ func (s *sender) setProblem(text string) {
 
 // attempt tries once to settle the current batch, if there is one, and to record the next.
 func (s *sender) attempt(ctx context.Context) (empty bool, err error) {
+	if !s.relay.serves(s.id.partition) { // another group's relay continues, as a new leader's would
+		s.revision = 0
+		clear(s.ends)
+		return true, nil
+	}
 	var o rowform.Outbox
 	found, err := rowform.Load(s.relay.disk, s.id.key(s.relay.group.ID), &o)
 	if err != nil || !found {

@@ -164,7 +164,7 @@ func (h *history) collect(w *world) error {
 	for _, p := range simPartitionNames {
 		for q := (&Query{Range: Prefix(receiptPrefix), MaxItems: 100}); q != nil; {
 			var page Page
-			if err := retry("scan the receipts", func(ctx context.Context) (err error) {
+			if err := eventually("scan the receipts", func(ctx context.Context) (err error) {
 				page, err = w.at(0).Scan(ctx, p, *q)
 				return err
 			}); err != nil {

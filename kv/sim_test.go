@@ -14,6 +14,8 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/testkit/seeded"
 	"github.com/runnel-io/runnel/internal/testkit/simcluster"
+	"github.com/runnel-io/runnel/kv/internal/rowform"
+	"github.com/runnel-io/runnel/kv/internal/slots"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/stream"
@@ -23,7 +25,8 @@ import (
 const simPartitions = 10
 
 // TestSimulation runs three nodes through network partitions and power cuts in simulated time, while
-// clients use the store, streams are resharded, replicas are rebuilt, and the relay loses responses
+// clients use the store, a group is added, its partitions move,
+// streams are resharded, replicas are rebuilt, and the relay loses responses
 // and is down for an hour. It checks that the history is linearizable, that each event is in its
 // stream once and in order, and that the replicas end up equal.
 //
@@ -49,7 +52,7 @@ func TestSimulation(t *testing.T) {
 	for name, least := range (tally{
 		"applied": 40 * worlds, "failed conditions": 20 * worlds, "reads": 40 * worlds, "events": 40 * worlds,
 		"harmful partitions": simPartitions * worlds / 2, "unknown outcomes": worlds / 2, "searches": worlds / 2,
-		"reshards": worlds / 2, "snapshots": worlds / 4, "rebuilds": worlds / 8,
+		"reshards": worlds / 2, "snapshots": worlds / 4, "rebuilds": worlds / 8, "moves": 3 * worlds,
 	}) {
 		if total[name] < least && !t.Failed() {
 			t.Errorf("%d worlds had only %d %s, want at least %d", worlds, total[name], name, least)
@@ -68,8 +71,8 @@ type simulation struct {
 	running context.Context // ends when the load is to stop
 	load    sync.WaitGroup
 
-	harmful            int
-	reshards, rebuilds atomic.Int64
+	harmful                   int
+	reshards, rebuilds, moves atomic.Int64
 }
 
 func simulate(t *testing.T, seed uint64) (judge func() (tally, error)) {
@@ -88,7 +91,7 @@ func simulate(t *testing.T, seed uint64) (judge func() (tally, error)) {
 	return func() (tally, error) {
 		counts := tally{
 			"harmful partitions": s.harmful, "searches": int(s.searches.Load()), "snapshots": int(s.Snapshots.Load()),
-			"reshards": int(s.reshards.Load()), "rebuilds": int(s.rebuilds.Load()),
+			"reshards": int(s.reshards.Load()), "rebuilds": int(s.rebuilds.Load()), "moves": int(s.moves.Load()),
 		}
 		if err != nil {
 			return counts, err
@@ -115,6 +118,10 @@ func (s *simulation) run(seed uint64) error {
 	}
 	operator := simcluster.Fork(s.rng)
 	s.load.Go(func() { s.operate(operator) })
+	for range 2 {
+		rng := simcluster.Fork(s.rng)
+		s.load.Go(func() { s.moveSlots(rng) })
+	}
 	err := s.causeFaults()
 	stop()
 	s.load.Wait()
@@ -123,7 +130,7 @@ func (s *simulation) run(seed uint64) error {
 	}
 	s.interceptPuts(nil)
 	time.Sleep(10 * time.Second) // transactions with unknown outcomes are then applied or lost for good
-	return errors.Join(s.history.collect(s.world), retry("compare the replicas", s.compareReplicas))
+	return errors.Join(s.history.collect(s.world), eventually("drop the spare copies", s.noSpareCopies), eventually("compare the replicas", s.compareReplicas))
 }
 
 // unreliablePuts throttles some of the relay's puts and loses the responses to others.
@@ -169,6 +176,21 @@ func (s *simulation) operate(rng *rand.Rand) {
 			s.reshards.Add(1)
 		}
 		cancel()
+	}
+}
+
+// moveSlots moves partitions at random, in competition with the cluster's own mover.
+func (s *simulation) moveSlots(rng *rand.Rand) {
+	for ; s.running.Err() == nil; time.Sleep(simcluster.UpTo(rng, time.Second)) {
+		p := s.anyProcess(rng)
+		if p == nil || !p.InUse() || !p.cluster.LeadsMetadata() {
+			continue
+		}
+		name, groups := simPartitionNames[rng.IntN(len(simPartitionNames))], p.cluster.Groups(kindID)
+		to := slots.Route{Slot: rowform.SlotOf(name), Group: groups[rng.IntN(len(groups))]}
+		if to.Group != p.groupOf(name) && p.cluster.Topology().Complete(to.Group) && p.mover.Move(s.running, to) == nil {
+			s.moves.Add(1)
+		}
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"hash/crc32"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/envelope"
 	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/kv/internal/mover"
 	"github.com/runnel-io/runnel/kv/internal/schedule"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
@@ -33,7 +33,8 @@ type Config struct {
 	OnCorrupt func(group uint32, err error)
 
 	// Only tests change these.
-	groups   int    // created on first use; the number is then fixed
+	groups   int    // created on first use; must divide rowform.Slots
+	manual   bool   // adds no groups and plans no moves
 	outboxes uint64 // with undelivered events, per group
 	logBytes int    // of applied entries that a replica keeps for lagging followers, at least
 }
@@ -55,7 +56,10 @@ type Store struct {
 	limits  outboxLimits
 	log     *slog.Logger
 
-	groups               atomic.Pointer[[]*submitter] // by ascending group; nil until the groups are known to be usable
+	mover *mover.Mover
+
+	ready                atomic.Bool // the initial groups are known to be usable
+	submitters           sync.Map    // of *submitter, by group
 	submitted, forwarded schedule.Budget
 
 	turns  schedule.Turns
@@ -72,7 +76,7 @@ type Store struct {
 func New(c *cluster.Cluster, cfg Config) *Store {
 	cfg = cfg.withDefaults()
 	s := &Store{
-		cluster: c, cfg: cfg, log: c.Logger(), limits: outboxLimits{cfg.BacklogBytes, cfg.outboxes},
+		cluster: c, cfg: cfg, log: c.Logger(), mover: mover.New(c, kindID), limits: outboxLimits{cfg.BacklogBytes, cfg.outboxes},
 		submitted: schedule.NewBudget(cfg.Memory.ShareOr(memory.Transactions, cfg.InFlightBytes)),
 		forwarded: schedule.NewBudget(cfg.Memory.ShareOr(memory.ForwardedTransactions, cfg.InFlightBytes)), haveStreams: make(chan struct{}),
 	}
@@ -85,15 +89,17 @@ func New(c *cluster.Cluster, cfg Config) *Store {
 	cluster.Handle(c, callClaim, s.serveClaim)
 	cluster.Handle(c, callScan, s.serveScan)
 	cluster.Handle(c, callBacklog, s.serveBacklog)
+	s.handleMoverCalls()
 	return s
 }
 
-// StartRelay lets this node deliver the events of the groups that it leads. Only the first call has
-// an effect.
+// StartRelay lets this node deliver the events of the groups that it leads, and move partitions
+// while it leads the metadata. The cluster must be open. Only the first call has an effect.
 func (s *Store) StartRelay(to Streams) {
 	s.startRelay.Do(func() {
 		s.streams = to
 		close(s.haveStreams)
+		s.cluster.Go(func() { s.mover.Run(s.cluster.Context(), !s.cfg.manual) })
 	})
 }
 
@@ -113,16 +119,17 @@ func (s *Store) Commit(ctx context.Context, p Partition, t Txn) (revision uint64
 	if ctx.Err() != nil {
 		return 0, schedule.Canceled(ctx)
 	}
-	group, err := s.ensureGroup(ctx, p)
-	if err != nil {
+	if err := s.ensureGroups(ctx); err != nil {
 		return 0, err
 	}
-	release, err := s.submitted.Admit(ctx, t.Size())
-	if err != nil {
-		return 0, err
-	}
-	defer release()
-	return group.commit(ctx, encodeTxn(p, &t))
+	return follow(ctx, s, p, func(group uint32) (uint64, error) {
+		release, err := s.submitted.Admit(ctx, t.Size()) // for each attempt, so that a move holds up no other partition
+		if err != nil {
+			return 0, err
+		}
+		defer release()
+		return s.submitter(group).commit(ctx, encodeTxn(p, &t))
+	})
 }
 
 // Get returns the item at a key, with Revision 0 if there is none. It is linearizable.
@@ -140,11 +147,12 @@ func (s *Store) Scan(ctx context.Context, p Partition, q Query) (Page, error) {
 	if err := cmp.Or(p.check(), q.check()); err != nil {
 		return Page{}, err
 	}
-	group, exists, err := s.findGroup(ctx, p)
-	if err != nil || !exists {
+	if exists, err := s.findGroups(ctx); err != nil || !exists {
 		return Page{}, err
 	}
-	return atLeader(ctx, s, group, callScan, scanRequest{group, p, q})
+	return follow(ctx, s, p, func(group uint32) (Page, error) {
+		return atLeader(ctx, s, group, callScan, scanRequest{group, p, q})
+	})
 }
 
 // Backlog describes the undelivered events in an outbox.
@@ -160,44 +168,53 @@ func (s *Store) Backlog(ctx context.Context, p Partition, streamName string) (Ba
 	if err := cmp.Or(p.check(), stream.CheckFullName(streamName)); err != nil {
 		return Backlog{}, err
 	}
-	group, exists, err := s.findGroup(ctx, p)
-	if err != nil || !exists {
+	if exists, err := s.findGroups(ctx); err != nil || !exists {
 		return Backlog{}, err
 	}
-	return atLeader(ctx, s, group, callBacklog, backlogRequest{group, p, streamName})
+	return follow(ctx, s, p, func(group uint32) (Backlog, error) {
+		return atLeader(ctx, s, group, callBacklog, backlogRequest{group, p, streamName})
+	})
 }
 
 // InUse reports whether this node knows that the store has been written to. It calls no other node.
-func (s *Store) InUse() bool { return len(s.cluster.Groups(kindID)) > 0 }
+func (s *Store) InUse() bool { return s.table().InitialGroups() > 0 }
 
-// WithLeader is cluster.Cluster.WithLeader for the group of a partition.
+// WithLeader is cluster.Cluster.WithLeader for the group of a partition. Its retries follow a move.
 func (s *Store) WithLeader(ctx context.Context, p Partition, f func(ctx context.Context, node string) error) error {
-	groups := s.cluster.Groups(kindID)
-	if len(groups) == 0 {
-		return cluster.ErrNoLeader
+	for {
+		_, group, ok := s.Locate(p)
+		if !ok {
+			return cluster.ErrNoLeader
+		}
+		moved := false
+		err := s.cluster.WithLeader(ctx, group, func(ctx context.Context, node string) error {
+			_, now, _ := s.Locate(p)
+			if moved = now != group; moved {
+				return nil
+			}
+			return f(ctx, node)
+		})
+		if !moved {
+			return err
+		}
 	}
-	return s.cluster.WithLeader(ctx, groupOf(p, groups), f)
 }
 
 // KnownLeader returns the node that leads a partition's group, or "" if this node does not know it.
 // It calls no other node.
 func (s *Store) KnownLeader(p Partition) string {
-	groups := s.cluster.Groups(kindID)
-	if len(groups) == 0 {
-		return ""
+	if _, group, ok := s.Locate(p); ok {
+		return s.cluster.KnownLeader(group)
 	}
-	return s.cluster.KnownLeader(groupOf(p, groups))
+	return ""
 }
 
 // Leads reports whether this node believes that it leads a partition's group. Services use it to run
 // background work on one node. Two nodes may believe so for a moment.
 func (s *Store) Leads(p Partition) bool {
-	groups := s.cluster.Groups(kindID)
-	if len(groups) == 0 {
-		return false
-	}
-	r, err := s.replica(groupOf(p, groups))
-	if err != nil {
+	_, group, ok := s.Locate(p)
+	r, err := s.replica(group)
+	if !ok || err != nil {
 		return false
 	}
 	leads, _ := r.group.Raft.Leadership()
@@ -206,46 +223,31 @@ func (s *Store) Leads(p Partition) bool {
 
 func checkTxn(p Partition, t *Txn) error { return cmp.Or(p.check(), t.check()) }
 
-// groupOf returns the group that stores a partition. The mapping is part of the format.
-func groupOf[T any](p Partition, groups []T) T {
-	return groups[crc32.Checksum([]byte(p), crc32.MakeTable(crc32.Castagnoli))%uint32(len(groups))]
-}
-
-// ensureGroup returns the submitter of a partition's group, after creating the store's groups if
-// necessary.
-func (s *Store) ensureGroup(ctx context.Context, p Partition) (*submitter, error) {
-	if groups := s.groups.Load(); groups != nil {
-		return groupOf(p, *groups), nil
+// ensureGroups creates the store's initial groups if necessary.
+func (s *Store) ensureGroups(ctx context.Context) error {
+	if s.ready.Load() {
+		return nil
 	}
-	ids, err := s.cluster.EnsureGroups(ctx, kindID, s.cfg.groups)
+	_, err := s.cluster.EnsureGroups(ctx, kindID, s.cfg.groups)
 	if _, known := errors.AsType[*stream.Error](err); err != nil && (!known || OutcomeUnknown(err)) {
 		// Whatever became of the groups, the caller's request was not sent.
-		return nil, stream.Wrap(stream.CodeUnavailable, err, "the key-value store is not ready yet; nothing was applied")
+		return stream.Wrap(stream.CodeUnavailable, err, "the key-value store is not ready yet; nothing was applied")
 	}
-	if err != nil {
-		return nil, err
+	if err == nil {
+		s.ready.Store(true)
 	}
-	groups := make([]*submitter, len(ids))
-	for i, id := range ids {
-		groups[i] = &submitter{store: s, group: id, queue: make(chan *submission)}
-	}
-	s.groups.CompareAndSwap(nil, &groups)
-	return groupOf(p, *s.groups.Load()), nil
+	return err
 }
 
-// findGroup is ensureGroup for reads, which create nothing: a store without groups is empty.
-func (s *Store) findGroup(ctx context.Context, p Partition) (group uint32, exists bool, err error) {
-	if s.groups.Load() == nil && len(s.cluster.Groups(kindID)) == 0 {
+// findGroups is ensureGroups for reads, which create nothing: a store without groups is empty.
+func (s *Store) findGroups(ctx context.Context) (exist bool, err error) {
+	if !s.ready.Load() && !s.InUse() {
 		if err := s.cluster.ReadBarrier(ctx); err != nil { // another node may just have created them
-			return 0, false, stream.Wrap(stream.CodeUnavailable, err, "cannot check whether the key-value store is empty")
+			return false, stream.Wrap(stream.CodeUnavailable, err, "cannot check whether the key-value store is empty")
 		}
-		if len(s.cluster.Groups(kindID)) == 0 {
-			return 0, false, nil
+		if !s.InUse() {
+			return false, nil
 		}
 	}
-	to, err := s.ensureGroup(ctx, p)
-	if err != nil {
-		return 0, false, err
-	}
-	return to.group, true, nil
+	return true, s.ensureGroups(ctx)
 }

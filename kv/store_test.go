@@ -23,12 +23,14 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// inWorld runs a test in simulated time, with w as its cluster. The store has one group, number 2.
+// inWorld runs a test in simulated time, with w as its cluster. By default, the store has one group, number 2.
 func inWorld(t *testing.T, w *world, test func(t *testing.T, w *world)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w.kv.groups = 1
+		if w.kv.groups == 0 {
+			w.kv.groups, w.kv.manual = 1, true
+		}
 		defer func() {
 			if err := w.Failure(); err != nil {
 				t.Error(err)
@@ -55,7 +57,7 @@ func commit(t *testing.T, p *process, txn Txn) uint64 {
 
 func get(t *testing.T, p *process, k string) (item Item) {
 	t.Helper()
-	check(t, retry("get", func(ctx context.Context) (err error) {
+	check(t, eventually("get", func(ctx context.Context) (err error) {
 		item, err = p.Get(ctx, "p", []byte(k))
 		return err
 	}))
@@ -72,7 +74,7 @@ func wantError(t *testing.T, err error, code stream.Code, text string) {
 // leader returns the index of the node that leads the test's group, once all nodes vote in it.
 func (w *world) leader(t *testing.T) (leader int) {
 	t.Helper()
-	check(t, retry("find the leader", func(context.Context) error {
+	check(t, eventually("find the leader", func(context.Context) error {
 		for i := range w.Nodes {
 			if r := w.at(i).cluster.Replica(testGroup); r != nil {
 				if leads, _ := r.Raft.Leadership(); leads && voters(r.Raft) == w.size {
@@ -225,7 +227,7 @@ func TestTheLogIsBoundedInBytesAndAFollowerCatchesUp(t *testing.T) {
 	inWorld(t, &world{size: 3, kv: Config{logBytes: 64 << 10}}, func(t *testing.T, w *world) {
 		commit(t, w.at(0), put("stale", "v"))
 		leader := w.leader(t)
-		check(t, retry("replicate", w.compareReplicas))
+		check(t, eventually("replicate", w.compareReplicas))
 		w.Net.Isolate(w.Nodes[(leader+1)%3].ID, simnet.Refused)
 		commit(t, w.at(leader), Txn{Delete: [][]byte{[]byte("stale")}})
 		for i := range 100 {
@@ -236,7 +238,7 @@ func TestTheLogIsBoundedInBytesAndAFollowerCatchesUp(t *testing.T) {
 			t.Errorf("the log has the entries %d to %d, want 64 to 128 KiB", log.First, log.Last)
 		}
 		w.Net.Heal()
-		check(t, retry("catch up", w.compareReplicas))
+		check(t, eventually("catch up", w.compareReplicas))
 		if w.Snapshots.Load() == 0 {
 			t.Error("the follower needed no snapshot")
 		}
@@ -264,10 +266,10 @@ func TestACorruptReplicaIsQuarantinedAndRebuilt(t *testing.T) {
 		if item := get(t, w.at((leader+1)%3), "k"); string(item.Value) != "intact" {
 			t.Errorf("the next leader returned %q", item.Value)
 		}
-		check(t, retry("rebuild", func(ctx context.Context) error {
+		check(t, eventually("rebuild", func(ctx context.Context) error {
 			return p.Broker.Change(ctx, broker.Change{Op: broker.ChangeRebuild, Node: w.Nodes[leader].ID, Group: testGroup})
 		}))
-		check(t, retry("compare", w.compareReplicas))
+		check(t, eventually("compare", w.compareReplicas))
 	})
 }
 

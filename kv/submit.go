@@ -20,6 +20,14 @@ type submitter struct {
 	start sync.Once
 }
 
+func (s *Store) submitter(group uint32) *submitter {
+	to, ok := s.submitters.Load(group)
+	if !ok {
+		to, _ = s.submitters.LoadOrStore(group, &submitter{store: s, group: group, queue: make(chan *submission)})
+	}
+	return to.(*submitter)
+}
+
 type submission struct {
 	txn     []byte
 	outcome outcome

@@ -43,7 +43,7 @@ type claimRequest struct {
 
 // sendClaim is a schedule.SendClaim, which may ignore errors.
 func (s *Store) sendClaim(ctx context.Context, partition string, id uint64, keys [][]byte) {
-	if group, exists, _ := s.findGroup(ctx, Partition(partition)); exists {
+	if _, group, exists := s.Locate(Partition(partition)); exists {
 		_, _ = atLeader(ctx, s, group, callClaim, claimRequest{partition, id, keys})
 	}
 }

@@ -75,6 +75,28 @@ func ParseKVEvent(k []byte) (group uint32, partition, stream string, event uint6
 	return group, partition, stream, binary.BigEndian.Uint64(rest), nil
 }
 
+// KVAllItemBounds returns the limits of the items of all partitions in a group.
+func KVAllItemBounds(group uint32) (lo, hi []byte) {
+	return bounds(append(grouped(spaceKV, group, 1), kvItem))
+}
+
+// KVPartitionEventBounds returns the limits of the events in all outboxes of a partition.
+func KVPartitionEventBounds(group uint32, partition string) (lo, hi []byte) {
+	return bounds(kvPrefix(group, kvEvent, partition, 0))
+}
+
+// KVPartitionOf returns the partition of an item, outbox or event, and the upper limit of that
+// partition's rows of the same kind.
+func KVPartitionOf(k []byte) (partition string, end []byte, err error) {
+	if len(k) > groupPrefix {
+		if group, partition, _, ok := cutKVPrefix(k, k[groupPrefix]); ok {
+			_, end = bounds(kvPrefix(group, k[groupPrefix], partition, 0))
+			return partition, end, nil
+		}
+	}
+	return "", nil, malformed("key-value row", k)
+}
+
 func kvPrefix(group uint32, kind byte, partition string, room int) []byte {
 	return shortName(append(grouped(spaceKV, group, 2+len(partition)+room), kind), partition)
 }

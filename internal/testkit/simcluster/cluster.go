@@ -15,6 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
@@ -45,6 +46,8 @@ type Cluster struct {
 
 	DiskFull  atomic.Bool
 	Snapshots atomic.Int64 // installed in groups that hold neither metadata nor shards
+	// OnFault, if set, is called at every fault point that a process passes.
+	OnFault atomic.Pointer[func(*Process, fault.Point)]
 
 	cfg     Config
 	skipped atomic.Int64

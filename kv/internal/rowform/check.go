@@ -17,6 +17,8 @@ type checker struct {
 	in      kind.Inspection
 	corrupt bool // a row could not be decoded, which makes the counts meaningless
 
+	receiving [Slots]bool // such a slot may lack any of its rows
+
 	stored, found Group
 	counted, have map[outboxID]eventCount // by the outbox rows, and among the event rows
 }
@@ -45,6 +47,9 @@ func (c *checker) add(k, v []byte) error {
 	switch r := r.(type) {
 	case *Group:
 		c.stored = *r
+	case *Slot:
+		slot, _ := parseSlotKey(k)
+		c.receiving[slot] = r.Phase == Receiving
 	case *Item:
 		c.found.Revision = max(c.found.Revision, r.Revision)
 	case *Outbox:
@@ -77,7 +82,7 @@ func (c *checker) Finish() kind.Contents {
 		return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.stream, b.stream))
 	})
 	for _, id := range ids {
-		if want, got := c.counted[id], c.have[id]; got != want {
+		if want, got := c.counted[id], c.have[id]; got != want && !c.receiving[SlotOf(id.partition)] {
 			c.in.Report(kind.BadRow, fmt.Sprintf("%s, outbox of partition %q for stream %q", where, id.partition, id.stream),
 				"it counts %d events of %d bytes, but %d events of %d bytes were found", want.events, want.bytes, got.events, got.bytes)
 		}

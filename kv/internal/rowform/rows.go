@@ -233,6 +233,8 @@ func Parse(k, v []byte) (Row, error) {
 		r = &Outbox{}
 	} else if group, ok := key.GroupOf(k); ok && bytes.Equal(k, GroupKey(group)) {
 		r = &Group{}
+	} else if _, ok := parseSlotKey(k); ok {
+		r = &Slot{}
 	} else {
 		return nil, fmt.Errorf("%w: %.64x is not a key of the key-value store", storage.ErrCorrupt, k)
 	}

@@ -1,0 +1,12 @@
+package mover
+
+import (
+	"testing"
+
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.SeedProperties()
+	m.Run()
+}
