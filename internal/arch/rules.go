@@ -57,6 +57,7 @@ var stateMachines = map[string][]string{
 	"broker/internal/staterows":         nil,
 	"broker/internal/tierstate":         nil,
 	"kv/internal/rowform":               nil,
+	"kv/internal/slots":                 nil,
 	"service/sqlsvc/internal/aggregate": nil,
 	"service/sqlsvc/internal/engine":    nil,
 	"service/sqlsvc/internal/expr":      nil,

@@ -33,13 +33,14 @@ func ListPaused(cfg Config) (all []health.Paused, err error) {
 	if err != nil {
 		return nil, err
 	}
-	read := func(p kv.Partition) (items []kv.Item, _ error) {
-		for _, group := range meta.GroupsOfKind(kv.Kind.ID) {
-			some, err := cfg.readPartition(store, group, p)
-			if err != nil {
-				return nil, fmt.Errorf("read %s in group %d: %w", p, group, err)
-			}
-			items = append(items, some...)
+	read := func(p kv.Partition) ([]kv.Item, error) {
+		group, inUse := kv.GroupOf(meta, p)
+		if !inUse {
+			return nil, nil
+		}
+		items, err := cfg.readPartition(store, group, p)
+		if err != nil {
+			return nil, fmt.Errorf("read %s in group %d: %w", p, group, err)
 		}
 		return items, nil
 	}
