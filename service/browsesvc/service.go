@@ -69,5 +69,10 @@ func cursorAt(meta *metadata.Stream, sequence string) (shardscan.Cursor, error) 
 	if seq == seq.Gap() { // a continuation number stands after the record at its position
 		seq.Position++
 	}
-	return shardscan.Cursor{Stream: meta.ID, Shard: int64(seq.Shard), Groups: map[uint32]shardscan.Cut{sh.Group: {At: seq.Position}}}, nil
+	// A shard's positions rise across its groups, so the same position divides its records in each.
+	cuts := map[uint32]shardscan.Cut{}
+	for _, group := range sh.Groups() {
+		cuts[group] = shardscan.Cut{At: seq.Position}
+	}
+	return shardscan.Cursor{Stream: meta.ID, Shard: int64(seq.Shard), Groups: cuts}, nil
 }

@@ -30,7 +30,7 @@ const (
 // followed is a shard whose parents have been read to their ends.
 type followed struct {
 	id    stream.ShardID
-	group uint32
+	group uint32 // of its head, which changes when the shard moves
 	info  stream.ShardInfo
 
 	buffer   []stream.ReadBlock
@@ -82,6 +82,8 @@ func (o Offsets) Clone() Offsets {
 // An ordered Follower returns records by (arrival time, shard, position), whenever and however often
 // it runs. It holds a record back until every other shard has a later record or a later watermark.
 // A child sorts after its parents, because it has a greater index and no earlier arrival times.
+// Moves do not affect the order: a group gives no watermark for a shard that has left it, and the shard's
+// later records arrive after every watermark that it gave before.
 type Follower[R any] struct {
 	Broker *broker.Broker
 	Now    func() time.Time
@@ -195,7 +197,9 @@ func (f *Follower[R]) refresh(ctx context.Context) error {
 	f.stream, f.shards = s, nil
 	for sh := range Readable(s) {
 		if index := sh.ID.Index; !f.finished[index] && done(sh.Parent) && done(sh.Adjacent) {
-			f.shards = append(f.shards, cmp.Or(known[index], &followed{id: sh.ID, group: sh.Group, next: f.Offsets.Next[index]}))
+			one := cmp.Or(known[index], &followed{id: sh.ID, next: f.Offsets.Next[index]})
+			one.group = sh.Group
+			f.shards = append(f.shards, one)
 		}
 	}
 	return nil
@@ -235,7 +239,7 @@ func (f *Follower[R]) fetchShard(ctx context.Context, s *followed) error {
 		return err
 	}
 	if p.Next == s.next && !p.Ended {
-		retry.Sleep(ctx, retryPause) // the shard is closed, but its children are not in the map yet
+		retry.Sleep(ctx, retryPause) // the shard has closed or left its group, but the map does not show that yet
 	}
 	s.info, s.buffer, s.next, s.boundMs = p.Shard, p.Blocks, p.Next, max(s.boundMs, p.ArrivedMs)
 	s.readable, s.ended = p.MillisBehind > 0 && !p.Ended, p.Ended

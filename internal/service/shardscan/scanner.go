@@ -30,7 +30,7 @@ type Record struct {
 	group uint32
 }
 
-// shard is the part of a shard that a scan has not passed: the positions [from, before).
+// shard is what a scan has not passed of a shard's records in one group: the positions [from, before).
 type shard struct {
 	index, group uint32
 	from, before stream.Position
@@ -189,8 +189,8 @@ func (sc *Scanner) load(ctx context.Context, n int) error {
 
 func (sc *Scanner) read(ctx context.Context, sh *shard, maxBytes int) error {
 	p, err := sc.broker.Peek(ctx, broker.PeekRequest{
-		Shard: stream.ShardID{Stream: sc.cursor.Stream, Index: sh.index},
-		From:  sh.from, Before: sh.before, SinceMs: sc.cursor.SinceMs, Last: sc.cursor.Backward, MaxBytes: maxBytes,
+		Shard: stream.ShardID{Stream: sc.cursor.Stream, Index: sh.index}, Group: sh.group,
+		From: sh.from, Before: sh.before, SinceMs: sc.cursor.SinceMs, Last: sc.cursor.Backward, MaxBytes: maxBytes,
 	})
 	if stream.CodeOf(err) == stream.CodeNotFound {
 		return nil // the shard has expired since the snapshot

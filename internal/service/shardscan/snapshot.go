@@ -3,6 +3,8 @@
 // To read what a stream has now, forward or backward, call [Take] and then [Snapshot.Scan]. Records are
 // ordered by arrival time, Raft group and position. Arrival times never decrease within a group, so a
 // scan passes each group's records by position, and one position for each group is enough to resume it.
+// The groups of a shard that has moved are scanned separately. Its arrival times rise at each move, which
+// keeps its records in order.
 //
 // To keep reading as the stream grows and is resharded, call [Follower.Read] in a loop, and store its
 // Offsets. A service that schedules its own reads finds shards with [Readable] and waits with [Await].
@@ -38,7 +40,9 @@ func Take(ctx context.Context, b *broker.Broker, start Cursor) (*Snapshot, error
 	groups := map[uint32]bool{}
 	for _, sh := range meta.Shards() {
 		if start.Shard == AllShards || start.Shard == int64(sh.ID.Index) {
-			groups[sh.Group] = true
+			for _, group := range sh.Groups() {
+				groups[group] = true
+			}
 		}
 	}
 	s := &Snapshot{broker: b, start: start, groups: slices.Sorted(maps.Keys(groups)), extents: make([]broker.Extents, len(groups))}

@@ -5,12 +5,14 @@ package testbroker
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/raftlog"
@@ -27,6 +29,8 @@ type Node struct {
 	KV     *kv.Store
 	Keys   *envelope.Keys // of the key ring that StartWithKeys was given
 	t      testing.TB
+
+	duringMove atomic.Pointer[func(fault.Point)]
 }
 
 // Start starts a node that ends with the test. change may alter its configuration.
@@ -40,7 +44,7 @@ func StartWithKeys(t testing.TB, ring keyring.KMS, change ...func(*broker.Config
 	n, fs := &Node{t: t}, storage.NewCrashableMem()
 	fatal := func(err error) { t.Error(err) }
 	disk, err := storage.Open(storage.Config{
-		Dir: "data", FS: fs, MemtableBytes: 4 << 20, BlockCacheBytes: 1 << 20, OnFatal: fatal,
+		Dir: "data", FS: fs, MemtableBytes: 4 << 20, BlockCacheBytes: 1 << 20, OnFatal: fatal, Fault: n.pass,
 		FreeBytes: func(string) (free, total uint64, err error) { return 1 << 40, 1 << 40, nil },
 	})
 	n.Must(err)

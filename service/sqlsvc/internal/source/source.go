@@ -95,16 +95,19 @@ func (e Env) NoLaterThanNow(ctx context.Context, from app.Resource, ms int64) (i
 	if err != nil {
 		return ms, nil // it has no leaders yet
 	}
-	asked := map[uint32]bool{}
+	groups := map[uint32]bool{}
 	for _, sh := range s.OpenShards() {
-		if asked[sh.Group] {
-			continue
+		groups[sh.Group] = true
+		if sh.MovingTo != 0 { // once the shard is fenced, its old group's clock no longer bounds its arrival times
+			groups[sh.MovingTo] = true
 		}
-		p, err := e.Broker.Progress(ctx, broker.ProgressRequest{Group: sh.Group})
+	}
+	for group := range groups {
+		p, err := e.Broker.Progress(ctx, broker.ProgressRequest{Group: group})
 		if err != nil {
 			return 0, err
 		}
-		asked[sh.Group], ms = true, min(ms, p.NowMs)
+		ms = min(ms, p.NowMs)
 	}
 	return ms, nil
 }
