@@ -20,7 +20,7 @@ const (
 // shard is the read-ahead of one shard.
 type shard struct {
 	index         uint32
-	group         *group
+	group         *group          // of its head
 	next          stream.Position // of the next read
 	unreadSinceMs int64           // no record from next on arrived earlier
 	probed        bool            // noteIdle has had it read

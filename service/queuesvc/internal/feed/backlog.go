@@ -55,7 +55,15 @@ func serveBacklog(b *broker.Broker) {
 
 func shardBacklog(ctx context.Context, b *broker.Broker, req backlogRequest, at broker.Place) (one Backlog, err error) {
 	if at.Next == 0 && req.StartMs > 0 {
-		h, err := firstBlock(ctx, b, at.Shard, req.StartMs)
+		meta, err := Source{Broker: b, Stream: at.Shard.Stream}.Metadata()
+		if err != nil {
+			return one, err
+		}
+		sh, ok := meta.Shard(at.Shard.Index)
+		if !ok {
+			return one, nil // it has expired, or has only just been created
+		}
+		h, err := firstBlock(ctx, b, sh, req.StartMs)
 		if err != nil || h.Count == 0 {
 			return one, err
 		}
@@ -77,7 +85,8 @@ func (s Source) Backlog(ctx context.Context, cursors map[uint32]stream.Position)
 	}
 	places := map[uint32][]broker.Place{}
 	for sh := range shardscan.Readable(meta) {
-		places[sh.Group] = append(places[sh.Group], broker.Place{Shard: sh.ID, Next: s.position(sh, cursors)})
+		next, _ := s.position(sh, cursors) // a moving shard has no records in its new group yet
+		places[sh.Group] = append(places[sh.Group], broker.Place{Shard: sh.ID, Next: next})
 	}
 	results := make([]Backlog, len(places))
 	var calls sync.WaitGroup

@@ -67,7 +67,7 @@ func (s Source) readExpired(ctx context.Context, index uint32, from stream.Posit
 	if !ok || sh.Phase != metadata.Closed {
 		return nil, notFound
 	}
-	next, err := s.emptyUntil(ctx, sh.Group, index, from)
+	next, err := s.emptyUntil(ctx, sh, from)
 	if err != nil || next <= sh.End {
 		return nil, cmp.Or(err, notFound)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -39,7 +40,8 @@ func (f *Feed) Reread(index uint32, at stream.Position, use bool) *Chunk {
 	if s == nil || s.again.active || !f.mayReread(s) || !f.makeRoom(nowMs) {
 		return nil
 	}
-	read := func(ctx context.Context) (*Chunk, error) { return f.source.reread(ctx, s.group.id, index, at) }
+	sh, _ := f.meta.Shard(index)
+	read := func(ctx context.Context) (*Chunk, error) { return f.source.reread(ctx, sh, at) }
 	f.start(&s.again, read, func(c *Chunk) {
 		if c != nil {
 			f.old = append(f.old, c)
@@ -91,12 +93,12 @@ func (f *Feed) discardOld(unwanted func(*Chunk) bool) {
 // reread reads from a position that once had a record. If the shard ends before it, either the replica
 // is behind, or the stream was restored from a moment before the queue's state. Only in the second
 // case has the group passed the position, and the chunk then shows that the record is gone.
-func (s Source) reread(ctx context.Context, group, index uint32, at stream.Position) (*Chunk, error) {
-	c, err := s.read(ctx, index, at, rereadBytes)
+func (s Source) reread(ctx context.Context, sh *metadata.Shard, at stream.Position) (*Chunk, error) {
+	c, err := s.read(ctx, sh.ID.Index, at, rereadBytes)
 	if err != nil || c.next > at {
 		return c, err
 	}
 	c.ended = false
-	c.next, err = s.emptyUntil(ctx, group, index, at)
+	c.next, err = s.emptyUntil(ctx, sh, at)
 	return c, err
 }

@@ -34,9 +34,10 @@ type group struct {
 
 func (s *shard) watched() bool { return !s.behind && !s.ended && !s.ahead.active }
 
+// readEnded is called on the group in which the read began. The shard may have moved since.
 func (g *group) readEnded(s *shard) {
 	if s.watched() {
-		g.interrupt()
+		s.group.interrupt()
 	}
 	if g.reads == 0 {
 		g.quiet.Notify()
@@ -58,19 +59,25 @@ func (f *Feed) followShardMap(meta *metadata.Stream) {
 	}
 }
 
-// setShards adds new shards and removes expired ones. Queues promise no order, so children do not
-// wait for their parents.
+// setShards adds new shards, follows moved ones and removes expired ones. Queues promise no order, so
+// children do not wait for their parents.
 func (f *Feed) setShards(meta *metadata.Stream) {
 	f.meta = meta
 	for sh := range shardscan.Readable(meta) {
 		if planted.On(planted.QueueSkipsClosed) && sh.Phase == metadata.Closed && f.cursors[sh.ID.Index] == 0 {
 			continue
 		}
-		if index := sh.ID.Index; f.shards[index] == nil {
-			g := f.group(sh.Group)
-			s := &shard{index: index, group: g, next: f.source.position(sh, f.cursors)}
-			f.shards[index], g.shards = s, append(g.shards, s)
-			g.interrupt()
+		s := f.shards[sh.ID.Index]
+		if s == nil {
+			next, final := f.source.position(sh, f.cursors)
+			if !final {
+				continue // until the move has ended
+			}
+			s = &shard{index: sh.ID.Index, next: next}
+			f.shards[s.index] = s
+		}
+		if s.group == nil || s.group.id != sh.Group {
+			f.assign(s, f.group(sh.Group))
 		}
 	}
 	f.discard(func(c *Chunk) bool { return Removed(meta, c.shard) })
@@ -85,6 +92,20 @@ func (f *Feed) setShards(meta *metadata.Stream) {
 			return true
 		})
 	}
+}
+
+// assign makes a group responsible for watching and reading a shard.
+func (f *Feed) assign(s *shard, g *group) {
+	if old := s.group; old != nil {
+		same := func(other *shard) bool { return other == s }
+		old.shards, old.hungry = slices.DeleteFunc(old.shards, same), slices.DeleteFunc(old.hungry, same)
+		old.interrupt()
+		s.queued = false
+		s.ahead.backoff = 0 // reads make no progress during a move
+	}
+	s.group, g.shards = g, append(g.shards, s)
+	f.enqueue(s)
+	g.interrupt()
 }
 
 func (f *Feed) group(id uint32) *group {
