@@ -127,7 +127,8 @@ func (svc *Service) handleExpire(ctx context.Context, c expireCall) (cluster.Emp
 	if g == nil || !g.Coalescer.Serving() {
 		return cluster.Empty{}, cluster.ErrNoLeader
 	}
-	behind, err := g.readersBehind(ctx, c)
+	checkpoints, err := svc.checkpointsFor(ctx, g, c.Streams)
+	behind := g.readersBehind(ctx, c, checkpoints)
 	// Report first: a proposal that fails may still be applied, and a retry would find no records.
 	svc.noteOvertaken(behind, c.limit())
 	for _, id := range c.Streams {

@@ -81,9 +81,11 @@ func (svc *Service) survey(ctx context.Context, streams []*metadata.Stream, exce
 	byGroup := map[uint32][]stream.StreamID{}
 	for _, s := range streams {
 		for _, sh := range s.Shards() {
-			if ids := byGroup[sh.Group]; len(ids) == 0 || ids[len(ids)-1] != s.ID {
-				byGroup[sh.Group] = append(ids, s.ID)
-				result.readings[part{sh.Group, s.ID}] = meter.Reading{}
+			for _, group := range sh.Groups() {
+				if ids := byGroup[group]; len(ids) == 0 || ids[len(ids)-1] != s.ID {
+					byGroup[group] = append(ids, s.ID)
+					result.readings[part{group, s.ID}] = meter.Reading{}
+				}
 			}
 		}
 	}

@@ -60,6 +60,7 @@ func New(groups *shardgroup.Service, ctl *control.Service) *Service {
 	}
 	cluster.Handle(c, callMeasure, svc.handleMeasure)
 	cluster.Handle(c, callExpire, svc.handleExpire)
+	cluster.Handle(c, callCheckpoints, svc.handleCheckpoints)
 	c.Health().Add(svc.conditions)
 	c.Health().Add(svc.unreadConditions)
 	return svc

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/shardlog"
@@ -56,7 +55,7 @@ func (svc *Service) listReaders(ctx context.Context) (all []caps.Reader, err err
 
 // readersBehind returns the readers that a call would take records from. It must run before they
 // expire: positions have gaps, so afterwards nothing shows whether a reader has skipped any.
-func (g *replica) readersBehind(ctx context.Context, c expireCall) (map[readerOf]bool, error) {
+func (g *replica) readersBehind(ctx context.Context, c expireCall, checkpoints []checkpoint) map[readerOf]bool {
 	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
 	defer cancel()
 	behind := map[readerOf]bool{}
@@ -78,12 +77,10 @@ func (g *replica) readersBehind(ctx context.Context, c expireCall) (map[readerOf
 			check(r.Name, id, r.Next[id.Index], r.SinceMs)
 		}
 	}
-	return behind, g.Machine.EachCheckpoint(func(of shardlog.ConsumerGroup, p shardlog.Checkpoint) bool {
-		if !p.Finished && slices.Contains(c.Streams, of.Stream) {
-			check("consumer group "+of.Name, stream.ShardID{Stream: of.Stream, Index: p.Shard}, p.Next, 0)
-		}
-		return true
-	})
+	for _, p := range checkpoints {
+		check("consumer group "+p.Name, p.Shard, p.Next, 0)
+	}
+	return behind
 }
 
 func (svc *Service) noteOvertaken(readers map[readerOf]bool, by limit) {

@@ -135,6 +135,9 @@ func (m *Meter) Measure(req Request, nowMs int64) ([]Reading, error) {
 func (m *Meter) horizons(nowMs int64) map[stream.StreamID]int64 {
 	horizons := map[stream.StreamID]int64{}
 	for _, s := range m.machine.Shards() {
+		if s.UntilRead && s.Move != nil {
+			s.FloorMs = 0 // raised when this shard's span had been delivered, which says nothing about other shards
+		}
 		if s.Phase != shardlog.Deleting {
 			horizons[s.ID.Stream] = max(horizons[s.ID.Stream], s.HorizonMs(nowMs))
 		}
