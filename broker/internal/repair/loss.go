@@ -89,7 +89,7 @@ func (g *gaps) join(more ...gap) {
 		g.latest = map[stream.ShardID]int{}
 	}
 	for _, next := range more {
-		if i, ok := g.latest[next.shard]; ok && (g.all[i].last == next.previous || g.all[i].last+1 == next.first) {
+		if i, ok := g.latest[next.shard]; ok && g.all[i].group == next.group && (g.all[i].last == next.previous || g.all[i].last+1 == next.first) {
 			g.all[i].last, g.all[i].records = next.last, g.all[i].records+next.records
 		} else {
 			g.latest[next.shard], g.all = len(g.all), append(g.all, next)
@@ -97,10 +97,34 @@ func (g *gaps) join(more ...gap) {
 	}
 }
 
+// splitAtMoves removes from a gap the positions at which its shard was in other groups. A segment or an
+// object can have records from before a shard left and from after it returned; those between are not lost.
+func (s *Service) splitAtMoves(g gap) (pieces []gap) {
+	known, ok := s.cluster.Metadata().StreamByID(g.shard.Stream)
+	if !ok {
+		return []gap{g}
+	}
+	sh, ok := known.Shard(g.shard.Index)
+	if !ok || sh.History == nil {
+		return []gap{g}
+	}
+	for first, last := range salvage.RangesIn(sh.History, g.group, g.first, g.last) {
+		pieces = append(pieces, gap{group: g.group, shard: g.shard, first: first, last: last})
+	}
+	if len(pieces) == 0 || pieces[0].first == g.first && pieces[0].last == g.last {
+		return []gap{g} // only an undivided gap has a known number of records
+	}
+	return pieces
+}
+
 // describe names gaps for an operator. A sequence number contains its record's arrival time, which is lost
 // too, so the bounds have the least and the greatest time.
 func (s *Service) describe(all []gap) (described []damage.Gap) {
+	var pieces []gap
 	for _, g := range all {
+		pieces = append(pieces, s.splitAtMoves(g)...)
+	}
+	for _, g := range pieces {
 		name, bound := fmt.Sprintf("#%d", g.shard.Stream), stream.Sequence{Shard: g.shard.Index, Position: g.first}
 		if known, ok := s.cluster.Metadata().StreamByID(g.shard.Stream); ok {
 			name = known.Name
