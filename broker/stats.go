@@ -4,17 +4,22 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/internal/offload"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// ShardStats lists the counters of all shards of this node, in no order.
+// ShardStats lists the counters of all shards of this node, in no order. A shard that has moved is listed
+// once, however many of its groups the node has.
 func (b *Broker) ShardStats() []ShardStats {
 	var out []ShardStats
-	listed := map[stream.ShardID]bool{}
+	listed := map[stream.ShardID]int{} // indexes in out
 	for _, g := range b.groups.All() {
-		serving := g.Coalescer.Serving()
-		for _, st := range g.Machine.Stats() {
+		part := stream.ShardPartStats{Group: g.ID, Leads: g.Coalescer.Serving()}
+		if part.Leads {
+			part.LedForMs = b.cluster.NowMs() - g.Coalescer.SinceMs()
+		}
+		for _, st := range g.Machine.Shards() {
 			s, ok := b.meta.StreamByID(st.ID.Stream)
 			if !ok {
 				continue
@@ -23,22 +28,39 @@ func (b *Broker) ShardStats() []ShardStats {
 			if !ok || sh.Phase == metadata.Planned {
 				continue
 			}
-			one := ShardStats{
-				StreamName: s.Name, ID: st.ID, Open: sh.Phase == metadata.Open, Leads: serving, InRecords: st.InRecords, InBytes: st.InBytes,
-				OutRecords: st.OutRecords, OutBytes: st.OutBytes, Monitored: control.MetricNames(s.Settings().Metrics),
+			if _, ok := listed[st.ID]; !ok {
+				one := ShardStats{
+					StreamName: s.Name, ID: st.ID, Open: sh.Phase == metadata.Open, Remote: true,
+					Monitored: control.MetricNames(s.Settings().Metrics),
+				}
+				b.throttle.AddStats(&one)
+				listed[st.ID], out = len(out), append(out, one)
 			}
-			b.throttle.AddStats(&one)
-			out, listed[st.ID] = append(out, one), true
+			addPart(&out[listed[st.ID]], sh, part, st)
 		}
 	}
 	return append(out, b.forwardedShardStats(listed)...)
 }
 
+// addPart adds what one group knows of a shard to its statistics.
+func addPart(to *ShardStats, sh *metadata.Shard, part stream.ShardPartStats, st shardlog.ShardState) {
+	part.InRecords, part.InBytes = st.Records, st.Bytes
+	to.Parts = append(to.Parts, part)
+	// The replica and the metadata learn of a move at different times, and either may be first.
+	isHead := part.Group == sh.Group && st.History().Count() >= sh.History.Count()
+	if isHead || st.Phase == shardlog.Open {
+		total := st.Total()
+		to.Remote, to.InRecords, to.InBytes = false, max(to.InRecords, total.Records), max(to.InBytes, total.Bytes)
+	}
+	to.Leads = to.Leads || isHead && part.Leads
+}
+
 // forwardedShardStats lists the shards of which this node has no replica, but has paced a subscription.
-func (b *Broker) forwardedShardStats(listed map[stream.ShardID]bool) (out []ShardStats) {
+func (b *Broker) forwardedShardStats(listed map[stream.ShardID]int) (out []ShardStats) {
 	for _, id := range b.throttle.Delayed() {
-		if s, ok := b.meta.StreamByID(id.Stream); ok && !listed[id] {
-			one := ShardStats{StreamName: s.Name, ID: id}
+		_, local := listed[id]
+		if s, ok := b.meta.StreamByID(id.Stream); ok && !local {
+			one := ShardStats{StreamName: s.Name, ID: id, Remote: true}
 			b.throttle.AddStats(&one)
 			out = append(out, one)
 		}

@@ -102,4 +102,19 @@ type ShardStats struct {
 	ReadDelayMs    int64    // how long subscriptions had to wait for their rate limits
 	IteratorAgeMs  int64    // gauge: lag of the last read, or 0 if there was none recently
 	Monitored      []string // enabled shard-level metrics
+
+	// Remote means that this node has no replica of the group that takes the shard's writes, so InRecords
+	// and InBytes are unknown. Otherwise they count all writes of the shard's life, in any group.
+	Remote bool
+	// Parts has an entry for each of this node's groups that the shard is or was in.
+	Parts []ShardPartStats
+}
+
+// ShardPartStats counts the writes that one group has stored for a shard.
+type ShardPartStats struct {
+	Group     uint32
+	Leads     bool  // this node leads the group
+	LedForMs  int64 // for how long
+	InRecords uint64
+	InBytes   uint64
 }

@@ -138,6 +138,13 @@ func (c *CloudWatch) add(shards []broker.ShardStats) {
 	for _, s := range shards {
 		k := shardOf{s.StreamName, s.ID.String()}
 		n := shardCounts{s.InBytes, s.InRecords, s.OutBytes, s.OutRecords, s.WriteThrottles, s.ReadThrottles}
+		if len(s.Parts) > 0 { // what a shard stored elsewhere before it moved here is no new traffic
+			n.inBytes, n.inRecords = 0, 0
+			for _, part := range s.Parts {
+				n.inBytes += part.InBytes
+				n.inRecords += part.InRecords
+			}
+		}
 		now[k] = n
 		was := c.last[k]
 		sum, ok := c.streams[s.StreamName]
@@ -194,6 +201,9 @@ func (s *used) tell(to chan<- prometheus.Metric, k use, now time.Time) {
 func tellShard(to chan<- prometheus.Metric, s broker.ShardStats) {
 	told := teller{to, []string{"stream_name", "shard_id"}, []string{s.StreamName, s.ID.Name()}}
 	for _, name := range s.Monitored {
+		if s.Remote && strings.HasPrefix(name, "Incoming") {
+			continue
+		}
 		switch name {
 		case "IncomingBytes":
 			told.counter("Shard."+name, s.InBytes)

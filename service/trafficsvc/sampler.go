@@ -1,6 +1,7 @@
 package trafficsvc
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -33,11 +34,6 @@ type shardRates struct {
 
 type amounts [counterCount]uint64
 
-type reading struct {
-	counters amounts
-	leads    bool
-}
-
 // interval holds the growth of the counters between two readings, for the shards that had any.
 type interval struct {
 	start  time.Time
@@ -51,7 +47,7 @@ type sampler struct {
 
 	mu        sync.Mutex
 	readAt    time.Time
-	last      map[stream.ShardID]reading
+	last      map[stream.ShardID]stream.ShardStats
 	intervals []interval // the oldest first
 	result    []shardRates
 }
@@ -77,7 +73,8 @@ func (s *sampler) rates() []shardRates {
 	s.result = nil
 	for _, st := range stats {
 		one := shardRates{ID: st.ID}
-		if st.Leads { // a former leader still has the age of its last read
+		// A former leader still has the age of its last read.
+		if slices.ContainsFunc(st.Parts, func(p stream.ShardPartStats) bool { return p.Leads }) {
 			one.IteratorAgeMs = st.IteratorAgeMs
 		}
 		for _, past := range s.intervals {
@@ -98,31 +95,49 @@ func (s *sampler) rates() []shardRates {
 // read reads the counters and appends the interval since the last reading.
 func (s *sampler) read() []stream.ShardStats {
 	stats, now := s.stats(), time.Now()
-	next, growth := make(map[stream.ShardID]reading, len(stats)), map[stream.ShardID]amounts{}
+	next, growth := make(map[stream.ShardID]stream.ShardStats, len(stats)), map[stream.ShardID]amounts{}
 	for _, st := range stats {
-		counters := amounts{st.InRecords, st.InBytes, st.OutRecords, st.OutBytes, st.WriteThrottles, st.ReadThrottles}
-		next[st.ID] = reading{counters, st.Leads}
-		before, known := s.last[st.ID]
-		if !known {
-			if s.age(st.ID) > now.Sub(s.readAt) {
-				continue // the replica has moved here, and its counters include the shard's past
-			}
-			before.leads = st.Leads
-		}
-		var grown amounts
-		for i, n := range counters {
-			grown[i] = n - min(n, before.counters[i]) // a rebuilt replica counts from 0 again
-		}
-		// Every replica counts writes. Only the one that led at the interval's start reports them: it had
-		// no backlog to catch up on, and it keeps counting after a handover.
-		if !before.leads {
-			grown[inRecords], grown[inBytes] = 0, 0
-		}
-		if grown != (amounts{}) {
+		next[st.ID] = st
+		if grown := s.growth(st, now.Sub(s.readAt)); grown != (amounts{}) {
 			growth[st.ID] = grown
 		}
 	}
 	s.intervals = append(s.intervals, interval{s.readAt, growth})
 	s.last, s.readAt = next, now
 	return stats
+}
+
+// growth returns this node's share of a shard's traffic in the time since the last reading.
+func (s *sampler) growth(st stream.ShardStats, elapsed time.Duration) (grown amounts) {
+	// A part that appears in a group which this node has led all along belongs to a shard that has just
+	// moved in. Any other new part of an old shard came with its replica, and its counters include the past.
+	startedAtZero := func(p stream.ShardPartStats) bool {
+		return p.LedForMs >= elapsed.Milliseconds() || s.age(st.ID) <= elapsed
+	}
+	before, known := s.last[st.ID]
+	if !known && !slices.ContainsFunc(st.Parts, startedAtZero) {
+		return grown
+	}
+	increase := func(from, to uint64) uint64 { return to - min(from, to) } // a rebuilt replica counts from 0 again
+	grown = amounts{
+		outRecords:     increase(before.OutRecords, st.OutRecords),
+		outBytes:       increase(before.OutBytes, st.OutBytes),
+		writeThrottled: increase(before.WriteThrottles, st.WriteThrottles),
+		readThrottled:  increase(before.ReadThrottles, st.ReadThrottles),
+	}
+	for _, part := range st.Parts {
+		var was stream.ShardPartStats
+		if i := slices.IndexFunc(before.Parts, func(p stream.ShardPartStats) bool { return p.Group == part.Group }); i >= 0 {
+			was = before.Parts[i]
+		} else {
+			was.Leads = part.Leads && startedAtZero(part)
+		}
+		// Every replica counts writes. Only the one that led at the interval's start reports them: it had
+		// no backlog to catch up on, and it keeps counting after a handover.
+		if was.Leads {
+			grown[inRecords] += increase(was.InRecords, part.InRecords)
+			grown[inBytes] += increase(was.InBytes, part.InBytes)
+		}
+	}
+	return grown
 }

@@ -12,8 +12,19 @@ import (
 
 type perSecond = [counterCount]float64
 
+// inOneGroup gives the shards without parts the single part of a shard that has never moved.
+func inOneGroup(all ...stream.ShardStats) []stream.ShardStats {
+	for i, s := range all {
+		if s.Parts == nil {
+			all[i].Parts = []stream.ShardPartStats{{Leads: s.Leads, InRecords: s.InRecords, InBytes: s.InBytes}}
+		}
+	}
+	return all
+}
+
 func TestSampler(t *testing.T) {
 	type stats = []stream.ShardStats
+	type parts = []stream.ShardPartStats
 	for name, c := range map[string]struct {
 		before, after stats // two seconds apart
 		age           time.Duration
@@ -23,6 +34,15 @@ func TestSampler(t *testing.T) {
 			before: stats{{Leads: true, InRecords: 100}},
 			after:  stats{{Leads: true, InRecords: 102, InBytes: 4, OutRecords: 6, OutBytes: 8, WriteThrottles: 10, ReadThrottles: 12, IteratorAgeMs: 7}},
 			want:   []shardRates{{PerSecond: perSecond{1, 2, 3, 4, 5, 6}, IteratorAgeMs: 7}},
+		},
+		"shard moved in": {
+			after: stats{{Leads: true, InRecords: 1e9, Parts: parts{{Leads: true, LedForMs: 5000, InRecords: 8}}}},
+			age:   time.Hour, want: []shardRates{{PerSecond: perSecond{4}}},
+		},
+		"shard moved to a group that another node leads": {
+			before: stats{{Leads: true, InRecords: 100}},
+			after:  stats{{InRecords: 150, Parts: parts{{Leads: true, InRecords: 108}, {Group: 2, InRecords: 42}}}},
+			age:    time.Hour, want: []shardRates{{PerSecond: perSecond{4}}},
 		},
 		"follower counts only reads": {
 			before: stats{{}}, after: stats{{InRecords: 2, InBytes: 2, OutRecords: 2, IteratorAgeMs: 7}},
@@ -39,7 +59,7 @@ func TestSampler(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			current := c.before
-			s := &sampler{stats: func() stats { return current }, age: func(stream.ShardID) time.Duration { return c.age }}
+			s := &sampler{stats: func() stats { return inOneGroup(current...) }, age: func(stream.ShardID) time.Duration { return c.age }}
 			if got := s.rates(); got != nil {
 				t.Errorf("%s: the past counts as traffic: %v", name, got)
 			}
@@ -57,7 +77,7 @@ func TestSamplerCachesAndForgets(t *testing.T) {
 		shard, readings := stream.ShardStats{Leads: true}, 0
 		s := &sampler{age: func(stream.ShardID) time.Duration { return time.Hour }, stats: func() []stream.ShardStats {
 			readings++
-			return []stream.ShardStats{shard}
+			return inOneGroup(shard)
 		}}
 		run := func(seconds int, rate uint64) (last []shardRates) {
 			for range 10 * seconds {

@@ -101,9 +101,9 @@ type shardKey struct{ stream, shard string }
 // Between compares two looks.
 func Between(before, now *Look, by Order) View {
 	v := View{Cluster: now.Cluster, Seconds: now.At.Sub(before.At).Seconds(), Nodes: []Node{}, Streams: []Stream{}, Shards: []Shard{}}
-	shards := map[shardKey]*Shard{}
+	shards, written := map[shardKey]*Shard{}, writtenAt(before)
 	for i := range now.Nodes {
-		v.Nodes = append(v.Nodes, nodeOf(before, &now.Nodes[i], v.Seconds, shards))
+		v.Nodes = append(v.Nodes, nodeOf(before, written, &now.Nodes[i], v.Seconds, shards))
 	}
 	streams := map[string]*Stream{}
 	for _, sh := range shards {
@@ -145,7 +145,7 @@ func first(by Order, usedA, usedB float64, a, b Traffic, lagA, lagB Lag) int {
 }
 
 // nodeOf tells of one node, and adds what it says of shards to them.
-func nodeOf(before *Look, now *NodeLook, seconds float64, shards map[shardKey]*Shard) Node {
+func nodeOf(before *Look, written shardCounters, now *NodeLook, seconds float64, shards map[shardKey]*Shard) Node {
 	n := Node{ID: now.ID, Admin: now.Address, State: "ok"}
 	if now.Draining {
 		n.State = "draining"
@@ -160,7 +160,7 @@ func nodeOf(before *Look, now *NodeLook, seconds float64, shards map[shardKey]*S
 			earlier = before.Nodes[i].Metrics
 		}
 	}
-	rates := ratesOf(earlier, now.Metrics, seconds)
+	rates := ratesOf(earlier, now.Metrics, written, seconds)
 	for _, s := range now.Metrics["runnel_shard_leads"] {
 		k := shardKey{s.Labels["stream"], s.Labels["shard"]}
 		sh := shards[k]
@@ -169,7 +169,7 @@ func nodeOf(before *Look, now *NodeLook, seconds float64, shards map[shardKey]*S
 			shards[k] = sh
 		}
 		t := rates[k]
-		if s.Value == 1 {
+		if s.Value == 1 && sh.Leader == "" { // during a move, two nodes can claim a shard
 			sh.Leader = now.ID
 			n.Shards++
 		} else {
@@ -200,9 +200,26 @@ func recentMean(before, now scrape.Metrics, name string) float64 {
 	return (now[name][0].Value - before[name][0].Value) / float64(now[name][0].Count-before[name][0].Count)
 }
 
-// ratesOf tells how fast the counters of shards rise. One that was not there before, or
-// has fallen, is of a node that has just started: its rate is not known yet.
-func ratesOf(before, now scrape.Metrics, seconds float64) map[shardKey]Traffic {
+// shardCounters holds the values of counters by metric name and shard.
+type shardCounters map[string]map[shardKey]float64
+
+// writtenAt returns the newest values of the counters of writes, which all replicas count alike.
+func writtenAt(look *Look) shardCounters {
+	written := shardCounters{"runnel_shard_in_records_total": {}, "runnel_shard_in_bytes_total": {}}
+	for name, values := range written {
+		for _, node := range look.Nodes {
+			for _, s := range node.Metrics[name] {
+				k := shardKey{s.Labels["stream"], s.Labels["shard"]}
+				values[k] = max(values[k], s.Value)
+			}
+		}
+	}
+	return written
+}
+
+// ratesOf returns how fast a node's counters of shards rise. The writes of a shard that has just moved to
+// the node continue from written. Any other counter that is new or has fallen has no rate yet.
+func ratesOf(before, now scrape.Metrics, written shardCounters, seconds float64) map[shardKey]Traffic {
 	out := map[shardKey]Traffic{}
 	if seconds <= 0 {
 		return out
@@ -220,7 +237,11 @@ func ratesOf(before, now scrape.Metrics, seconds float64) map[shardKey]Traffic {
 		}
 		for _, s := range now[name] {
 			k := shardKey{s.Labels["stream"], s.Labels["shard"]}
-			if was, ok := earlier[k]; ok && s.Value >= was {
+			was, ok := earlier[k]
+			if !ok && len(before) > 0 {
+				was, ok = written[name][k]
+			}
+			if ok && s.Value >= was {
 				t := out[k]
 				*of(&t) += (s.Value - was) / seconds
 				out[k] = t
