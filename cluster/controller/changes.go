@@ -69,7 +69,7 @@ func (ctl *Controller) applyChange(ctx context.Context, c Change) error {
 	case ChangeBalance:
 		ctl.mu.Lock()
 		defer ctl.mu.Unlock()
-		ctl.balanceUntil = time.Now().Add(time.Minute)
+		ctl.balanceUntil = time.Now().Add(hurryFor)
 		return nil
 	case ChangeTransfer:
 		return ctl.cluster.WithLeader(ctx, c.Group, func(ctx context.Context, leader string) error {

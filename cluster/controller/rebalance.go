@@ -18,6 +18,8 @@ const (
 	// copyAfterJoin is how long no large group is copied for balance after a node has joined. If more
 	// nodes follow, their new groups often make the copy unnecessary.
 	copyAfterJoin = 30 * time.Second
+	// hurryFor is how long an operator's request for balance suspends rebalanceDelay.
+	hurryFor = time.Minute
 )
 
 // missingGroups returns how many groups of shards must be added so that every node can lead its number.
@@ -92,9 +94,13 @@ func (ctl *Controller) rebalance(ctx context.Context, s clusterView) {
 	}
 }
 
+// expectsJoins reports whether a node has joined recently, and no operator has asked for balance since.
 func (ctl *Controller) expectsJoins(s clusterView) bool {
-	sinceMs := ctl.cluster.MetadataTimeMs() - copyAfterJoin.Milliseconds()
-	return !ctl.hurried() && slices.ContainsFunc(s.topology.Nodes, func(n metadata.Node) bool { return n.JoinedMs > sinceMs })
+	ctl.mu.Lock()
+	recent := min(copyAfterJoin, time.Since(ctl.balanceUntil.Add(-hurryFor)))
+	ctl.mu.Unlock()
+	sinceMs := ctl.cluster.MetadataTimeMs() - recent.Milliseconds()
+	return slices.ContainsFunc(s.topology.Nodes, func(n metadata.Node) bool { return n.JoinedMs > sinceMs })
 }
 
 // canLead reports whether a replica could take over its group at once.

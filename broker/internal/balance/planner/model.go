@@ -19,6 +19,7 @@ type model struct {
 
 	samples   int  // with traffic; 0 if they are too few, and then all loads are 0
 	measuring bool // traffic has begun too recently to be judged
+	filling   bool // traffic has been continuous since it began, and has not filled the window yet
 }
 
 type shard struct {
@@ -68,6 +69,7 @@ func newModel(in Input, l *layout.Layout) *model {
 		m.measuring, active = in.Samples == 0 || slices.Contains(active, 0), nil
 	}
 	m.samples = len(active)
+	m.filling = m.busy() && m.samples < Window && active[m.samples-1] == m.samples-1
 	for i := range in.Shards {
 		s := &shard{Shard: &in.Shards[i]}
 		for j, sample := range active {

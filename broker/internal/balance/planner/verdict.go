@@ -48,6 +48,9 @@ func (m *model) obstacle(hot bool) (Obstacle, string) {
 			return PieceLimit, high.node
 		}
 	}
+	if m.filling {
+		return TooFewSamples, "" // more samples may justify a move
+	}
 	if m.busy() {
 		return Indivisible, high.node
 	}

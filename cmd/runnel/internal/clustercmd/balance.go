@@ -98,15 +98,15 @@ func arrangement(s *client.ClusterStatus) string {
 }
 
 func (r *clusterCmd) showPlan(ctx context.Context, c *client.Client) error {
-	resp, err := balancer(c).GetBalance(ctx, &runnelv1.GetBalanceRequest{})
+	s, err := c.ClusterStatus(ctx)
 	if err != nil {
 		return err
 	}
-	v := viewOfBalance(resp)
+	v := balanceOf(ctx, c, &s)
 	if r.JSON() {
 		return cli.PrintJSON(r.Out, v)
 	}
-	if err := r.printBalance(v); err != nil {
+	if err := r.printBalance(v); err != nil || v.State == "unknown" {
 		return err
 	}
 	return r.printMoves(v)
