@@ -13,12 +13,14 @@ test("three nodes show their zones, disks and replicas, and doctor finds a kille
   await expect(findings).toContainText("fully replicated");
   await expect(replicas).toContainText("Leader");
   await expect(replicas).toContainText("in sync");
+  await expect(page.getByRole("table", { name: "Load" }).getByRole("row").filter({ hasText: "33%" })).toHaveCount(3);
   await screenshots(page, "cluster");
 
   await last.kill();
   await expect(nodes.last()).toContainText("Unreachable");
   await expect(replicas).toContainText("Unreachable");
   await expect(findings).toContainText("runnel cluster replace");
+  await expect(page.getByText("shards stay in place until it returns")).toBeVisible();
   await screenshots(page, "cluster-degraded");
   await expectAccessible(page);
 

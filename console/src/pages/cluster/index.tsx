@@ -5,6 +5,7 @@ import type { DiagnoseResponse } from "../../gen/runnel/v1/doctor_pb";
 import { Card, Empty, fmt, Loaded, Notice, Page, Stat, Stats, Table } from "../../ui";
 import { sentence, useDiagnosis } from "./diagnosis";
 import { Findings, issueOf } from "./Findings";
+import { Load } from "./Load";
 import { Nodes } from "./Nodes";
 import { Replicas } from "./Replicas";
 import "./cluster.css";
@@ -55,7 +56,12 @@ function Details({ cluster }: { cluster: DiagnoseResponse }) {
     (a, b) => a.zone.localeCompare(b.zone) || a.grpcAddress.localeCompare(b.grpcAddress),
   );
   const healthy = cluster.findings.every(({ result }) => result === "ok");
-  const replicas = !cluster.standalone && <Replicas nodes={nodes} groups={cluster.groups} />;
+  const replicas = !cluster.standalone && (
+    <>
+      <Load />
+      <Replicas nodes={nodes} groups={cluster.groups} />
+    </>
+  );
   return (
     <>
       <Summary cluster={cluster} />
