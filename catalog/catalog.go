@@ -2,11 +2,12 @@
 // partitions, in the words of the Glue Data Catalog. It says what is in files that others
 // write, and holds no records itself.
 //
-// A Catalog keeps nothing in memory: all of it lies in a Store of documents, each replaced
+// A Catalog keeps nothing in memory: all but partitions lies in a Store of documents, each replaced
 // only by who has read its latest version, so that any number of nodes may change a catalogue
-// at once. A table and all its versions are one document, and its partitions are spread over
-// a few. What a deletion that broke off has left belongs to the id of a table that is no
-// more: nobody reads it, and the next deletion of that name removes it.
+// at once. A table and all its versions are one document, and each partition is a row in a
+// RowStore. Until that is enabled, a table's partitions are spread over a few documents, called
+// pages. What an interrupted deletion leaves belongs to the ID of a table that no longer exists, so
+// it is never read; Migrate and Sweep remove it.
 //
 // Names of databases and tables are in lower case, whatever case they are asked for in.
 // Errors are *stream.Error.
@@ -47,6 +48,7 @@ type Config struct {
 	Store Store
 	Now   func() time.Time
 	NewID func() string // a text that no other call returns, of letters and digits
+	Rows  RowStore      // if nil, partitions stay in documents
 }
 
 // Catalog is used by any number of goroutines.
@@ -210,9 +212,22 @@ func (c *Catalog) remove(ctx context.Context, prefix string) error {
 		return err
 	}
 	for _, d := range all {
-		if err := c.change(ctx, d.Name, func(now *content) error { *now = content{}; return nil }); err != nil {
+		if err := c.removeDocument(ctx, d.Name); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// removeDocument removes a document and, if it is a table, the rows of its partitions.
+func (c *Catalog) removeDocument(ctx context.Context, name string) error {
+	var table *history
+	err := c.change(ctx, name, func(now *content) error {
+		table, *now = now.Table, content{}
+		return nil
+	})
+	if err == nil && table != nil {
+		_ = c.dropRows(ctx, table.ID) // the table is gone either way, and Sweep tries again
+	}
+	return err
 }

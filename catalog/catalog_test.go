@@ -68,7 +68,7 @@ func (s *shelf) Documents(_ context.Context, prefix string) (all []Document, err
 func newCatalog() (*Catalog, *shelf) {
 	s := &shelf{all: map[string]Document{}}
 	id := 0
-	return New(Config{Store: s, Now: func() time.Time { return time.UnixMilli(1000) }, NewID: func() string { id++; return "id" + strconv.Itoa(id) }}), s
+	return New(Config{Store: s, Now: func() time.Time { return time.UnixMilli(1000) }, NewID: func() string { id++; return "ID" + strconv.Itoa(id) }}), s
 }
 
 func must(t *testing.T, err error) {
@@ -243,7 +243,7 @@ func TestLaterFormat(t *testing.T) {
 
 // Where a partition lies must never change.
 func TestPage(t *testing.T) {
-	if got := page([]string{"2026", "12"}); got != "10" {
+	if got := new(PartitionSet).pageOf([]string{"2026", "12"}); got != "10" {
 		t.Errorf("page %s", got)
 	}
 }

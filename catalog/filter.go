@@ -7,38 +7,43 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/domain/partkey"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // Filter reports whether a partition with these values is wanted.
 type Filter func(values []string) bool
 
-const (
-	maxFilterDepth = 50
-	nullPartition  = "__HIVE_DEFAULT_PARTITION__" // the value that Hive stores for NULL
-)
+const maxFilterDepth = 50
 
 // ParseFilter parses an expression over partition keys. It supports comparisons of a key with a value, IN,
 // BETWEEN, LIKE and IS NULL, combined with AND, OR, NOT and parentheses. Numeric keys are compared as numbers.
 //
 //	year = '2026' AND month IN (11, 12)
 func ParseFilter(expression string, keys []Column) (Filter, error) {
+	q, err := ParseQuery(expression, keys)
+	return q.Filter, err
+}
+
+// ParseQuery returns a query for the partitions that satisfy an expression; see ParseFilter.
+func ParseQuery(expression string, keys []Column) (PartitionQuery, error) {
 	words, err := split(expression)
 	if err != nil {
-		return nil, err
+		return PartitionQuery{}, err
 	}
 	if len(words) == 0 {
-		return func([]string) bool { return true }, nil
+		return PartitionQuery{Filter: func([]string) bool { return true }}, nil
 	}
 	p := filterParser{words: words, keys: keys}
-	test := p.or(0)
+	c := p.or(0)
 	if len(p.words) > 0 {
 		p.unexpected()
 	}
 	if p.err != nil {
-		return nil, p.err
+		return PartitionQuery{}, p.err
 	}
-	return func(values []string) bool { return len(values) >= p.needed && test(values) == yes }, nil
+	filter := func(values []string) bool { return len(values) >= p.needed && c.test(values) == yes }
+	return PartitionQuery{Filter: filter, Within: c.bound}, nil
 }
 
 // truth is a value of SQL's three-valued logic. AND is the minimum, OR the maximum, and NOT the negation.
@@ -53,11 +58,22 @@ func truthOf(b bool) truth {
 	return no
 }
 
-type condition func(values []string) truth
+type condition struct {
+	bound partkey.Bound // includes all values for which test returns yes
+	test  func(values []string) truth
+}
 
-func both(a, b condition) condition   { return func(v []string) truth { return min(a(v), b(v)) } }
-func either(a, b condition) condition { return func(v []string) truth { return max(a(v), b(v)) } }
-func not(a condition) condition       { return func(v []string) truth { return -a(v) } }
+func both(a, b condition) condition {
+	return condition{partkey.And(a.bound, b.bound), func(v []string) truth { return min(a.test(v), b.test(v)) }}
+}
+
+func either(a, b condition) condition {
+	return condition{partkey.Or(a.bound, b.bound), func(v []string) truth { return max(a.test(v), b.test(v)) }}
+}
+
+func not(a condition) condition {
+	return condition{test: func(v []string) truth { return -a.test(v) }}
+}
 
 // word is a token of an expression.
 type word struct {
@@ -162,7 +178,7 @@ func (p *filterParser) term(depth int) condition {
 	key := slices.IndexFunc(p.keys, func(k Column) bool { return strings.EqualFold(k.Name, name) })
 	if key < 0 {
 		p.fail("%.100q is not a partition key of the table.", name)
-		return nil
+		return condition{}
 	}
 	p.needed = max(p.needed, key+1)
 	if p.accept("NOT") {
@@ -176,7 +192,11 @@ func (p *filterParser) term(depth int) condition {
 	if p.accept("IS") {
 		negated := p.accept("NOT")
 		p.expect("NULL")
-		return func(v []string) truth { return truthOf((v[key] == nullPartition) != negated) }
+		isNull := condition{partkey.Compare(key, partkey.Text, "=", partkey.Null), func(v []string) truth { return truthOf(v[key] == partkey.Null) }}
+		if negated {
+			return not(isNull)
+		}
+		return isNull
 	}
 	return p.predicate(key)
 }
@@ -194,7 +214,8 @@ func (p *filterParser) predicate(key int) condition {
 		if err != nil {
 			p.fail("%.100q is not a valid pattern.", text)
 		}
-		return func(v []string) truth { return truthOf(pattern.MatchString(v[key])) }
+		prefix := text[:strings.IndexAny(text+"%", "%_")]
+		return condition{partkey.Prefix(key, prefix), func(v []string) truth { return truthOf(pattern.MatchString(v[key])) }}
 	}
 	p.expect("IN")
 	p.expect("(")
@@ -222,17 +243,17 @@ func (p *filterParser) comparison(key int, operator string) condition {
 	text := p.take(isLiteral)
 	holds := func(order int) truth { return truthOf(strings.IndexByte(operator, "<=>"[order+1]) >= 0) }
 	kind, _, _ := strings.Cut(strings.ToLower(p.keys[key].Type), "(")
-	if !slices.Contains(numeric, kind) || text == nullPartition {
-		return func(v []string) truth { return holds(cmp.Compare(v[key], text)) }
+	if !slices.Contains(numeric, kind) || text == partkey.Null {
+		return condition{partkey.Compare(key, partkey.Text, operator, text), func(v []string) truth { return holds(cmp.Compare(v[key], text)) }}
 	}
 	operand := number(text)
 	if operand == nil {
 		p.fail("%.100q is not a number, but partition key %s is numeric.", text, p.keys[key].Name)
 	}
-	return func(v []string) truth {
+	return condition{partkey.Compare(key, partkey.Number, operator, text), func(v []string) truth {
 		if n := number(v[key]); n != nil {
 			return holds(n.Cmp(operand))
 		}
 		return unknown
-	}
+	}}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // PartitionIndex names some partition keys of a table. Indexes are stored and returned but not
-// built: a table's partitions are in memory, and a query reads all of them.
+// built: partitions are sorted by all their keys, and a scan skips those that it does not need.
 type PartitionIndex struct {
 	IndexName string
 	Keys      []string

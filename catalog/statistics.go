@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -21,24 +22,32 @@ type Statistics map[string]json.RawMessage
 // statisticsKey is the key in content.Statistics of a partition or, without values, of the table.
 func statisticsKey(values []string) string { return fmt.Sprintf("%+q", values) }
 
-// statisticsDocument returns the name of the document that holds a table or partition with its statistics.
-func statisticsDocument(of stream.Realm, database, table string, h *history, values []string) string {
-	if values == nil {
-		return place(tables, of, database, table)
-	}
-	return place(partitions, of, database, table, h.ID, page(values))
+// with returns a copy of s in which the given columns are replaced or, if nil, deleted.
+func (s Statistics) with(set Statistics) Statistics {
+	all := Statistics{}
+	maps.Copy(all, s)
+	maps.Copy(all, set)
+	maps.DeleteFunc(all, func(_ string, value json.RawMessage) bool { return value == nil })
+	return all
 }
 
-func (c *content) statistics(table string, values []string) (Statistics, error) {
-	if values == nil && c.Table == nil {
-		return nil, noTable(table)
+func (c *content) setStatistics(values []string, s Statistics) {
+	if s == nil {
+		return
 	}
-	if _, found := find(c.Partitions, values); values != nil && !found {
-		return nil, noPartition()
+	if c.Statistics == nil {
+		c.Statistics = map[string]Statistics{}
 	}
-	all := Statistics{}
-	maps.Copy(all, c.Statistics[statisticsKey(values)])
-	return all, nil
+	c.Statistics[statisticsKey(values)] = s
+}
+
+// checkStatisticsSize limits all the statistics in one document or row.
+func checkStatisticsSize(table string, statistics any) error {
+	encoded, err := json.Marshal(statistics)
+	if len(encoded) > maxStatisticsBytes {
+		return stream.Errorf(stream.CodeLimitExceeded, "Table %s has no room for more column statistics. In Trino, set hive.collect-column-statistics-on-write=false.", table)
+	}
+	return err
 }
 
 // Statistics returns the column statistics of a partition or, if values is nil, of a table.
@@ -47,11 +56,18 @@ func (c *Catalog) Statistics(ctx context.Context, of stream.Realm, database, tab
 	if err != nil {
 		return nil, err
 	}
-	found, err := c.read(ctx, statisticsDocument(of, database, table, h, values))
-	if err != nil {
-		return nil, err
+	if values != nil {
+		e, err := c.partitionSet(of, database, h).getOne(ctx, values)
+		if err != nil || e == nil {
+			return nil, cmp.Or(err, noPartition())
+		}
+		return e.Statistics.with(nil), nil
 	}
-	return found.statistics(table, values)
+	found, err := c.read(ctx, place(tables, of, database, table))
+	if err != nil || found.Table == nil {
+		return nil, cmp.Or(err, noTable(table))
+	}
+	return found.Statistics[statisticsKey(nil)].with(nil), nil
 }
 
 // SetStatistics replaces the statistics of the given columns, of a partition or, if values is nil, of a
@@ -66,22 +82,18 @@ func (c *Catalog) SetStatistics(ctx context.Context, of stream.Realm, database, 
 			return stream.Errorf(stream.CodeNotFound, "Column %.300s not found.", name)
 		}
 	}
-	return c.change(ctx, statisticsDocument(of, database, table, h, values), func(now *content) error {
-		all, err := now.statistics(table, values)
-		if err != nil {
-			return err
+	if values != nil {
+		return c.partitionSet(of, database, h).update(ctx, values, func(e *entry) error {
+			e.Statistics = e.Statistics.with(set)
+			return checkStatisticsSize(table, e.Statistics)
+		})
+	}
+	return c.change(ctx, place(tables, of, database, table), func(now *content) error {
+		if now.Table == nil {
+			return noTable(table)
 		}
-		maps.Copy(all, set)
-		maps.DeleteFunc(all, func(_ string, value json.RawMessage) bool { return value == nil })
-		if now.Statistics == nil {
-			now.Statistics = map[string]Statistics{}
-		}
-		now.Statistics[statisticsKey(values)] = all
-		encoded, err := json.Marshal(now.Statistics)
-		if len(encoded) > maxStatisticsBytes {
-			return stream.Errorf(stream.CodeLimitExceeded, "Table %s has no room for more column statistics. In Trino, set hive.collect-column-statistics-on-write=false.", table)
-		}
-		return err
+		now.setStatistics(nil, now.Statistics[statisticsKey(nil)].with(set))
+		return checkStatisticsSize(table, now.Statistics)
 	})
 }
 

@@ -126,7 +126,7 @@ func (c *Catalog) UpdateTable(ctx context.Context, of stream.Realm, database str
 			return stream.Errorf(stream.CodeFenced, "Update table failed due to concurrent modifications.")
 		}
 		if !slices.EqualFunc(last.PartitionKeys, in.PartitionKeys, func(a, b Column) bool { return strings.EqualFold(a.Name, b.Name) }) {
-			if err := c.unpartitioned(ctx, of, database, in.Name, t.ID); err != nil {
+			if err := c.partitionSet(of, database, t).unpartitioned(ctx); err != nil {
 				return err
 			}
 		}
@@ -145,10 +145,10 @@ func (c *Catalog) UpdateTable(ctx context.Context, of stream.Realm, database str
 }
 
 // unpartitioned refuses to give other partition keys to a table that has partitions.
-func (c *Catalog) unpartitioned(ctx context.Context, of stream.Realm, database, table, id string) error {
-	all, err := c.cfg.Store.Documents(ctx, place(partitions, of, database, table, id)+"/")
-	if err == nil && len(all) > 0 {
-		err = stream.Errorf(stream.CodeInvalidArgument, "The partition keys of table %s cannot change while it has partitions.", table)
+func (s *PartitionSet) unpartitioned(ctx context.Context) error {
+	some, err := s.Any(ctx, PartitionQuery{})
+	if some {
+		err = stream.Errorf(stream.CodeInvalidArgument, "The partition keys of table %s cannot change while it has partitions.", s.Table.Name)
 	}
 	return err
 }
@@ -234,7 +234,7 @@ func (c *Catalog) DeleteTable(ctx context.Context, of stream.Realm, database, na
 	if missing != nil && stream.CodeOf(missing) != stream.CodeNotFound {
 		return missing
 	}
-	if err := c.change(ctx, place(tables, of, database, name), func(now *content) error { now.Table = nil; return nil }); err != nil {
+	if err := c.removeDocument(ctx, place(tables, of, database, name)); err != nil {
 		return err
 	}
 	if err := c.remove(ctx, place(partitions, of, database, name)+"/"); err != nil {

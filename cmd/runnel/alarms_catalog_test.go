@@ -1,17 +1,24 @@
 package main
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
+	"github.com/runnel-io/runnel/node"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/catalogsvc"
+	"github.com/runnel-io/runnel/stream"
 )
 
 const convertToClicks = `{"ExtendedS3DestinationConfiguration": {
@@ -40,10 +47,27 @@ func fillCatalog(t *testing.T, b *broker.Broker, bytes int) {
 	}
 }
 
+// firstPageOf returns the name of a table's first page of partitions.
+func firstPageOf(t *testing.T, b *broker.Broker, table string) string {
+	t.Helper()
+	var document struct{ Table struct{ ID string } }
+	if err := json.Unmarshal(b.LocalDocument("catalog/table/"+table).Value, &document); err != nil {
+		t.Fatal(err)
+	}
+	return "catalog/partitions/" + table + "/" + strings.ToLower(document.Table.ID) + "/00"
+}
+
 func TestCatalogAlarms(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
-		n := startTestNodes(t, 1, newOutside(t).connect)[0]
+		// Partitions fill the catalog only until an upgraded cluster is finalized.
+		outside := newOutside(t)
+		n := startTestNodes(t, 1, func(cfg *node.Config) {
+			outside.connect(cfg)
+			cfg.Broker.Supports = metadata.VersionJournal
+		})[0]
+		n.Stop()
+		n.Restart(func(cfg *node.Config) { cfg.Broker.Supports = metadata.VersionRepair })
 		destination := filepath.Join(t.TempDir(), "destination.json")
 		if err := os.WriteFile(destination, []byte(convertToClicks), 0o600); err != nil {
 			t.Fatal(err)
@@ -71,15 +95,26 @@ func TestCatalogAlarms(t *testing.T) {
 			t.Errorf("the status of the delivery stream:\n%s", out)
 		}
 
+		// Finalizing makes room, but an unreadable page keeps the table from moving to rows.
+		page := firstPageOf(t, n.Broker(), "000000000000/eu-west-1/web/clicks")
+		if err := errors.Join(n.Broker().SetDocument(t.Context(), page, 0, []byte("{")), n.Client(t).Finalize(t.Context(), metadata.VersionRepair)); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(15 * time.Second) // the backlog is stored in its next round
+		awaitAlarms(t, health.PartitionsMissing)
+
 		// No further record arrives, so only the stored backlog knows the partition.
 		n.Stop()
 		n.Restart()
-		awaitAlarms(t, health.CatalogFull, health.PartitionsMissing)
-		mustRun(t, "schema delete web.old"+inEurope)
+		awaitAlarms(t, health.PartitionsMissing)
+		if err := n.Broker().SetDocument(t.Context(), page, 1, nil); err != nil {
+			t.Fatal(err)
+		}
 		awaitAlarms(t)
-		pages := n.Broker().Cluster().Metadata().Documents("catalog/partitions/000000000000/eu-west-1/web/clicks/")
-		if len(pages) != 1 || !strings.Contains(string(pages[0].Value), `"`+problem+`"`) {
-			t.Errorf("the partition is not registered: %d pages", len(pages))
+		tables := catalogsvc.New(&service.Env{Broker: n.Broker(), KV: n.KV()}).Catalog
+		found, _, err := tables.Partitions(t.Context(), stream.Realm{Account: "000000000000", Region: "eu-west-1"}, "web", "clicks")
+		if err != nil || len(found) != 1 || found[0].StorageDescriptor.Location != problem {
+			t.Errorf("the partition is not registered: %+v, %v", found, err)
 		}
 		if out := must(t, "", words("delivery status d"+inEurope)...); strings.Contains(out, problem) {
 			t.Errorf("the status after the remedy:\n%s", out)

@@ -261,7 +261,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The catalog has no room for new tables and partitions. Run 'runnel cluster status'."
+          summary: "The catalog has no room for new tables. Run 'runnel cluster status'."
 
       - alert: RunnelPartitionsMissing
         expr: max by (kind) (runnel_health_conditions{kind="partitions_missing"}) > 0

@@ -355,7 +355,7 @@ tests:
         eval_time: 65m
         exp_alerts:
           - exp_labels: {severity: warning, kind: catalog_full}
-            exp_annotations: {summary: "The catalog has no room for new tables and partitions. Run 'runnel cluster status'."}
+            exp_annotations: {summary: "The catalog has no room for new tables. Run 'runnel cluster status'."}
       - alertname: RunnelPartitionsMissing
         eval_time: 65m
         exp_alerts:

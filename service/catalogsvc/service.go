@@ -1,15 +1,18 @@
 // Package catalogsvc is the catalog as a service of a node: the Glue API and the gRPC SchemaService,
-// over documents in the metadata group.
+// over documents in the metadata group and rows in the key-value store.
 package catalogsvc
 
 import (
 	"context"
 	"crypto/rand"
+	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi/glue"
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/service"
 )
 
@@ -24,7 +27,7 @@ type Service struct {
 func New(env *service.Env) *Service {
 	store := documents{env.Broker}
 	return &Service{
-		Catalog:  catalog.New(catalog.Config{Store: store, Now: env.Now, NewID: rand.Text}),
+		Catalog:  catalog.New(catalog.Config{Store: store, Rows: rows{env.KV, env.Broker.Cluster(), env.Now}, Now: env.Now, NewID: rand.Text}),
 		Crawlers: &crawler.Store{Documents: store, Now: env.Now, Strict: env.Strict}, env: env,
 	}
 }
@@ -37,5 +40,33 @@ func (s *Service) Register(r *service.Registry) error {
 	return nil
 }
 
-// Run implements service.Service. The catalog has no background work.
-func (s *Service) Run(context.Context) error { return nil }
+const (
+	migrateInterval = 5 * time.Second
+	sweepInterval   = time.Hour
+)
+
+// Run implements service.Service. One node moves partitions from documents to rows, and deletes
+// the rows that deleted tables have left.
+func (s *Service) Run(ctx context.Context) error {
+	owner, c := jobs.Owner{KV: s.env.KV, Service: supervise.Catalog}, s.env.Broker.Cluster()
+	migrate := jobs.Task{
+		Schedule: jobs.Every(migrateInterval), Logger: s.env.Logger, Warning: "cannot move the catalog's partitions to the key-value store; will retry",
+		Run: func(ctx context.Context) error {
+			if !owner.OwnsMetadata() || !finalized(c) || len(c.Metadata().Documents(pagePrefix)) == 0 {
+				return nil
+			}
+			return s.Catalog.Migrate(ctx)
+		},
+	}
+	sweep := jobs.Task{
+		Schedule: jobs.Every(sweepInterval), First: time.Minute, Logger: s.env.Logger, Warning: "cannot remove the partitions of deleted tables; will retry",
+		Run: func(ctx context.Context) error {
+			if !owner.OwnsMetadata() || !s.env.KV.InUse() {
+				return nil
+			}
+			return s.Catalog.Sweep(ctx)
+		},
+	}
+	jobs.Run(ctx, migrate.Repeat, sweep.Repeat)
+	return nil
+}

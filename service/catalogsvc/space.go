@@ -24,11 +24,19 @@ const (
 	fullBytes      = 2 * reserveBytes
 	fillingPercent = 80
 
-	remedy = "delete partitions or tables that you no longer need, which keeps their files; a table with partition projection needs no partitions"
+	// pagePrefix begins the names of the documents that hold partitions before format version 6.
+	pagePrefix = "catalog/partitions/"
 )
 
 // space watches how much of the size limits the catalog uses. Its methods do not block.
 type space struct{ broker *broker.Broker }
+
+func (s space) remedy() string {
+	if finalized(s.broker.Cluster()) {
+		return "delete tables, schemas or crawlers that you no longer need, which keeps their files"
+	}
+	return "run `runnel cluster finalize`, after which partitions no longer count, or delete partitions or tables, which keeps their files"
+}
 
 // usage is the state of one size limit.
 type usage struct {
@@ -85,7 +93,7 @@ func (s space) admit(name string, value []byte) error {
 	}
 	for _, u := range []usage{accountUsage(sizes, parts[2]), clusterUsage(sizes)} {
 		if u.used+growth > u.limit-reserve {
-			return stream.Errorf(stream.CodeLimitExceeded, "the catalog is full: %s has reached its limit of %d MiB; %s", u.owner(), u.limit>>20, remedy)
+			return stream.Errorf(stream.CodeLimitExceeded, "the catalog is full: %s has reached its limit of %d MiB; %s", u.owner(), u.limit>>20, s.remedy())
 		}
 	}
 	return nil
@@ -125,11 +133,11 @@ func (s space) conditions() (all []health.Condition) {
 		if percent < fillingPercent {
 			continue
 		}
-		c := health.Condition{Kind: health.CatalogFilling, Subject: u.owner(), Remedy: remedy}
+		c := health.Condition{Kind: health.CatalogFilling, Subject: u.owner(), Remedy: s.remedy()}
 		c.Message = fmt.Sprintf("the catalog of %s has used %d%% of its %d MiB", u.owner(), percent, u.limit>>20)
 		if u.limit-u.used < fullBytes {
 			c.Kind = health.CatalogFull
-			c.Message = fmt.Sprintf("the catalog of %s is full at %d MiB, so new tables and partitions are rejected", u.owner(), u.limit>>20)
+			c.Message = fmt.Sprintf("the catalog of %s is full at %d MiB, so new tables are rejected", u.owner(), u.limit>>20)
 		}
 		if table, bytes := s.largestTable(u.account); bytes >= u.limit/100 {
 			c.Message += fmt.Sprintf("; the partitions of %s take %.1f MiB", table, float64(bytes)/(1<<20))
@@ -141,7 +149,7 @@ func (s space) conditions() (all []health.Condition) {
 
 // largestTable returns the table whose partitions take the most space in an account, or in all if that is "".
 func (s space) largestTable(account string) (table string, bytes int) {
-	prefix, sizes := "catalog/partitions/", map[string]int{}
+	prefix, sizes := pagePrefix, map[string]int{}
 	if account != "" {
 		prefix += account + "/"
 	}

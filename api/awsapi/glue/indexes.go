@@ -33,7 +33,7 @@ func (s service) getPartitionIndexes() awsapi.Operation {
 			}
 			return answerPage("PartitionIndexDescriptorList", all, "")
 		},
-		Notes: []string{"Indexes are stored but not built: GetPartitions reads all partitions of a table, which are in memory."},
+		Notes: []string{"Indexes are stored but not built: GetPartitions skips partitions by the order of the partition keys, with or without an index."},
 	}
 }
 

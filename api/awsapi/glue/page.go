@@ -19,19 +19,28 @@ func paging(most int64) []shape.Member {
 // paged is the page that a request asks for, and the token of the next. Its order must be that
 // of the keys as compare has it, so that nothing is left out that stays while pages are read.
 func paged[T any](r *awsapi.Request, all []T, most int64, key func(*T) string, behind func(key, last string) bool) (page []T, next string, err error) {
-	last, err := base64.RawURLEncoding.DecodeString(r.Text("NextToken"))
+	last, err := lastKey(r)
 	if err != nil {
-		return nil, "", &awsapi.Error{Code: codeInvalidInput, Message: "NextToken is invalid. Use the token from the previous response."}
+		return nil, "", err
 	}
 	begun := !r.Has("NextToken")
 	page, more := shapes.Page(all, min(r.Int("MaxResults", most), most), func(item T) bool {
-		begun = begun || behind(key(&item), string(last))
+		begun = begun || behind(key(&item), last)
 		return begun
 	})
 	if more {
 		next = base64.RawURLEncoding.EncodeToString([]byte(key(&page[len(page)-1])))
 	}
 	return page, next, nil
+}
+
+// lastKey returns the key in the request's NextToken, or "" if it has none.
+func lastKey(r *awsapi.Request) (string, error) {
+	last, err := base64.RawURLEncoding.DecodeString(r.Text("NextToken"))
+	if err != nil {
+		return "", invalidInput("NextToken is invalid. Use the token from the previous response.")
+	}
+	return string(last), nil
 }
 
 func after(key, last string) bool { return key > last }

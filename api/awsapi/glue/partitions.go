@@ -2,13 +2,16 @@ package glue
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"slices"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 
 var table = shapes.Required("TableName", name, "the table")
@@ -74,12 +77,13 @@ func (s service) batchDeletePartition() awsapi.Operation {
 			shapes.Required("PartitionsToDelete", shapes.List(partitionValues, 0, 25), "the partitions")),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
 		Handle: shapes.On(taken[[]catalog.Partition]("PartitionsToDelete"), func(ctx context.Context, r *awsapi.Request, in []catalog.Partition) (shape.Reply, error) {
-			if _, err := s.catalog.Table(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), ""); err != nil {
+			set, err := s.partitions(ctx, r)
+			if err != nil {
 				return nil, err
 			}
-			failed := make([]error, len(in))
-			for i := range in {
-				failed[i] = s.catalog.DeletePartition(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), in[i].Values)
+			failed, err := set.Delete(ctx, lists.Map(in, func(p catalog.Partition) []string { return p.Values }))
+			if err != nil {
+				return nil, err
 			}
 			return faults(in, failed)
 		}),
@@ -92,7 +96,6 @@ var segment = shapes.Structure("Segment",
 )
 
 func (s service) getPartitions() awsapi.Operation {
-	const most = 1000
 	return awsapi.Operation{
 		Name: "GetPartitions", Doc: "Lists the partitions of a table, sorted by their values.",
 		Input: shapes.Structure("GetPartitionsRequest", append([]shape.Member{
@@ -100,31 +103,70 @@ func (s service) getPartitions() awsapi.Operation {
 			shapes.Optional("Expression", filter, "conditions on partition keys, with comparisons, IN, BETWEEN, LIKE, IS NULL, AND, OR and NOT: `year = '2026' AND month >= '11'`"),
 			shapes.Optional("Segment", segment, "one segment of the partitions, for reading in parallel"),
 			shapes.Optional("ExcludeColumnSchema", boolean, "omit the columns from the response"),
-		}, paging(most)...)...),
+		}, paging(maxPagePartitions)...)...),
 		Errors: []string{codeEntityNotFound}, Resource: tableARN("TableName"),
-		Handle: func(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
-			all, t, err := s.catalog.Partitions(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"))
-			if err != nil {
-				return nil, err
-			}
-			wanted, err := catalog.ParseFilter(r.Text("Expression"), t.PartitionKeys)
-			if err != nil {
-				return nil, err
-			}
-			part := r.Inner("Segment")
-			number, total := int(part.Int("SegmentNumber", 0)), int(part.Int("TotalSegments", 1))
-			all = slices.DeleteFunc(all, func(p catalog.Partition) bool { return !wanted(p.Values) || p.Segment(total) != number })
-			page, next, err := paged(r, all, min(most, fitting(t.StorageDescriptor)), keyOf, func(key, last string) bool { return slices.Compare(valuesOf(key), valuesOf(last)) > 0 })
-			if err != nil {
-				return nil, err
-			}
-			return answerPage("Partitions", describePartitions(r, page, &t, r.Bool("ExcludeColumnSchema")), next)
+		Handle: s.listPartitions,
+		Notes: []string{
+			"A partition without its own StorageDescriptor inherits the table's.",
+			"A call reads at most 64 MiB of partitions, so a page of a large table can be short or empty and still have a NextToken.",
 		},
-		Notes: []string{"A partition without its own StorageDescriptor inherits the table's."},
 	}
 }
 
-const maxResponseBytes = 4 << 20
+const (
+	maxPagePartitions = 1000
+	maxResponseBytes  = 4 << 20
+	// maxReadBytes limits the time of a call whose expression matches few partitions and can skip none.
+	maxReadBytes = 64 << 20
+)
+
+var errPageFull = errors.New("the page is full")
+
+func (s service) partitions(ctx context.Context, r *awsapi.Request) (*catalog.PartitionSet, error) {
+	return s.catalog.OpenPartitions(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"))
+}
+
+func (s service) listPartitions(ctx context.Context, r *awsapi.Request) (shape.Reply, error) {
+	set, err := s.partitions(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	q, err := partitionQuery(r, set.Table.PartitionKeys)
+	if err != nil {
+		return nil, err
+	}
+	var page []catalog.Partition
+	limit, size := int(min(r.Int("MaxResults", maxPagePartitions), fitting(set.Table.StorageDescriptor))), 0
+	resume, err := set.Scan(ctx, q, func(p catalog.Partition, bytes int) error {
+		if len(page) == limit || size >= maxResponseBytes {
+			return errPageFull
+		}
+		page, size = append(page, p), size+bytes
+		return nil
+	})
+	if errors.Is(err, errPageFull) {
+		resume = page[len(page)-1].Values
+	} else if err != nil {
+		return nil, err
+	}
+	return answerPage("Partitions", describePartitions(r, page, &set.Table, r.Bool("ExcludeColumnSchema")), tokenAfter(resume))
+}
+
+func partitionQuery(r *awsapi.Request, keys []catalog.Column) (catalog.PartitionQuery, error) {
+	q, err := catalog.ParseQuery(r.Text("Expression"), keys)
+	if err != nil {
+		return q, err
+	}
+	matches, part := q.Filter, r.Inner("Segment")
+	number, total := int(part.Int("SegmentNumber", 0)), int(part.Int("TotalSegments", 1))
+	q.Filter = func(values []string) bool {
+		p := catalog.Partition{Values: values}
+		return p.Segment(total) == number && matches(values)
+	}
+	last, err := lastKey(r)
+	q.After, q.BudgetBytes = valuesOf(last), maxReadBytes
+	return q, err
+}
 
 // fitting is how many partitions an answer may have that repeat the descriptor of their table.
 func fitting(d *catalog.StorageDescriptor) int64 {
@@ -135,9 +177,13 @@ func fitting(d *catalog.StorageDescriptor) int64 {
 	return int64(max(1, maxResponseBytes/len(b)))
 }
 
-func keyOf(p *catalog.Partition) string {
-	b, _ := json.Marshal(p.Values) // texts always can be written
-	return string(b)
+// tokenAfter returns the token for the partitions after the given one, or "" for nil.
+func tokenAfter(values []string) string {
+	if values == nil {
+		return ""
+	}
+	b, _ := json.Marshal(values) // strings always encode
+	return base64.RawURLEncoding.EncodeToString(b)
 }
 
 func valuesOf(key string) (values []string) {
@@ -199,19 +245,25 @@ func (s service) batchGetPartition() awsapi.Operation {
 			for _, p := range r.List("PartitionsToGet") {
 				wanted = append(wanted, texts(p, "Values"))
 			}
-			found, t, err := s.catalog.FindPartitions(ctx, r.Caller.Realm, r.Text("DatabaseName"), r.Text("TableName"), wanted)
+			set, err := s.partitions(ctx, r)
 			if err != nil {
 				return nil, err
 			}
-			n, rest := 0, []any{}
-			for size := 0; n < len(found) && size < maxResponseBytes; n++ {
-				encoded, _ := json.Marshal(found[n]) // it was decoded from JSON
-				size += len(encoded)
+			var found []catalog.Partition
+			size, rest := 0, []any{}
+			err = set.Find(ctx, wanted, func(i int, p catalog.Partition) error {
+				if size >= maxResponseBytes {
+					rest = lists.Map(wanted[i:], func(values []string) any { return map[string]any{"Values": values} })
+					return errPageFull
+				}
+				encoded, _ := json.Marshal(p) // it was decoded from JSON
+				found, size = append(found, p), size+len(encoded)
+				return nil
+			})
+			if err != nil && !errors.Is(err, errPageFull) {
+				return nil, err
 			}
-			for _, p := range found[n:] {
-				rest = append(rest, map[string]any{"Values": p.Values})
-			}
-			return reply(map[string]any{"Partitions": describePartitions(r, found[:n], &t, false), "UnprocessedKeys": rest})
+			return reply(map[string]any{"Partitions": describePartitions(r, found, &set.Table, false), "UnprocessedKeys": rest})
 		},
 		Notes: []string{"Partitions beyond 4 MiB are returned in UnprocessedKeys."},
 	}

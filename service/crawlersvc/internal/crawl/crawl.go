@@ -44,7 +44,7 @@ type crawl struct {
 	database string
 	options  crawler.Options
 
-	known    map[lake.Location]bool // partitions that an incremental crawl need not read again
+	known    map[uint64]bool // by hashOf: partitions that an incremental crawl need not read again
 	roots    []*folder
 	schemas  map[string]*classify.Schema // so that folders share equal schemas
 	memory   int                         // bytes held by the folders and schemas, roughly
@@ -60,7 +60,7 @@ type crawl struct {
 func Run(ctx context.Context, cfg Config) (crawler.Result, error) {
 	c := &crawl{
 		Config: cfg, realm: cfg.Crawler.ID().Realm, database: cfg.Crawler.DatabaseName,
-		known: map[lake.Location]bool{}, schemas: map[string]*classify.Schema{},
+		known: map[uint64]bool{}, schemas: map[string]*classify.Schema{},
 		reserved: cfg.Memory.Share(memory.Crawlers).Reserve(),
 	}
 	defer c.reserved.Release()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"hash/maphash"
 	"reflect"
 	"slices"
 
@@ -13,11 +14,19 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-func (c *crawl) partitions(ctx context.Context, table string) ([]catalog.Partition, catalog.Table, error) {
+// knownBytes is the memory for an element of crawl.known.
+const knownBytes = 32
+
+var locationSeed = maphash.MakeSeed()
+
+// hashOf returns a folder's key in crawl.known. A collision only makes the crawl sample fewer of its files.
+func hashOf(at lake.Location) uint64 { return maphash.Comparable(locationSeed, at) }
+
+func (c *crawl) partitions(ctx context.Context, table string) (*catalog.PartitionSet, error) {
 	if err := c.allowed(ctx, "GetPartitions", table); err != nil {
-		return nil, catalog.Table{}, err
+		return nil, err
 	}
-	return c.Catalog.Partitions(ctx, c.realm, c.database, table)
+	return c.Catalog.OpenPartitions(ctx, c.realm, c.database, table)
 }
 
 // loadKnown notes the partitions of this crawler's tables.
@@ -30,12 +39,19 @@ func (c *crawl) loadKnown(ctx context.Context) error {
 		if !c.owns(&t) {
 			continue
 		}
-		partitions, _, err := c.partitions(ctx, t.Name)
+		partitions, err := c.partitions(ctx, t.Name)
 		if err != nil {
 			return err
 		}
-		for _, p := range partitions {
-			c.known[locationOf(p.StorageDescriptor)] = true
+		_, err = partitions.Scan(ctx, catalog.PartitionQuery{}, func(p catalog.Partition, _ int) error {
+			if hash := hashOf(locationOf(p.StorageDescriptor)); !c.known[hash] {
+				c.known[hash] = true
+				c.memory += knownBytes
+			}
+			return c.checkMemory()
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return err
@@ -44,24 +60,28 @@ func (c *crawl) loadKnown(ctx context.Context) error {
 // syncPartitions adds the new folders of a table, and applies DeleteBehavior to those that are gone. A
 // partition stores only its location, so it always has the table's current columns.
 func (c *crawl) syncPartitions(ctx context.Context, name string, t *table) error {
-	existing, stored, err := c.partitions(ctx, name)
+	existing, err := c.partitions(ctx, name)
 	if err != nil {
 		return err
 	}
-	registered := map[lake.Location]bool{}
-	for _, p := range existing {
-		registered[locationOf(p.StorageDescriptor)] = true
-		if err := c.review(ctx, &stored, p); err != nil {
-			return err
-		}
-	}
-	var added []catalog.Partition
 	leaves := t.leaves
-	if c.owns(&stored) {
+	if c.owns(&existing.Table) {
 		leaves = slices.Concat(leaves, t.misfits)
 	}
+	unregistered := make(map[lake.Location]bool, len(leaves))
 	for _, leaf := range leaves {
-		if !registered[leaf] {
+		unregistered[leaf] = true
+	}
+	_, err = existing.Scan(ctx, catalog.PartitionQuery{}, func(p catalog.Partition, _ int) error {
+		delete(unregistered, locationOf(p.StorageDescriptor))
+		return c.review(ctx, &existing.Table, p)
+	})
+	if err != nil {
+		return err
+	}
+	var added []catalog.Partition
+	for _, leaf := range leaves {
+		if unregistered[leaf] {
 			added = append(added, catalog.Partition{Values: t.values(leaf), StorageDescriptor: &catalog.StorageDescriptor{Location: leaf.String()}})
 		}
 	}

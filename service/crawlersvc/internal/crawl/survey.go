@@ -71,13 +71,10 @@ func (c *crawl) survey(ctx context.Context, t target) (*folder, error) {
 			continue
 		}
 		f := c.folderOf(root, relative)
-		if c.memory > maxMemory {
-			return nil, errors.New("the targets have too many folders or different schemas; split the crawler, or use partition projection")
+		if err := c.checkMemory(); err != nil {
+			return nil, err
 		}
-		if !c.reserved.GrowTo(int64(c.memory)) {
-			return nil, errors.New("the node has no memory for the folders and schemas of this crawl; split the crawler, or " + memory.Remedy)
-		}
-		if f.sampled > 0 && (f.sampled == t.sampleSize || c.known[f.at]) {
+		if f.sampled > 0 && (f.sampled == t.sampleSize || c.known[hashOf(f.at)]) {
 			continue
 		}
 		f.sampled++
@@ -89,6 +86,17 @@ func (c *crawl) survey(ctx context.Context, t target) (*folder, error) {
 		}
 	}
 	return root, c.read(ctx, batch)
+}
+
+// checkMemory reserves the memory that the crawl holds, or returns an error if that is too much.
+func (c *crawl) checkMemory() error {
+	if c.memory > maxMemory {
+		return errors.New("the targets have too many folders or different schemas; split the crawler, or use partition projection")
+	}
+	if !c.reserved.GrowTo(int64(c.memory)) {
+		return errors.New("the node has no memory for the folders and schemas of this crawl; split the crawler, or " + memory.Remedy)
+	}
+	return nil
 }
 
 // folderOf returns the folder of a key that is relative to f, and adds the folders that lead to it.

@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -17,6 +18,7 @@ type Conjunct struct {
 	// one of Values, and otherwise "". Values are SQL expressions without columns.
 	Op     string
 	Values []string
+	AsDate bool // the comparison is of CAST(column AS DATE)
 
 	filter node
 }
@@ -26,6 +28,12 @@ type bound struct {
 	op     string
 	column node
 	values []node
+}
+
+// isDateOfColumn reports whether n casts a column to DATE.
+func isDateOfColumn(n node) bool {
+	target := cmp.Or(n.child("type_expr").text("type_name"), n.child("cast_type").text("id")) // DuckDB 2, and earlier versions
+	return n.text("class") == "CAST" && strings.EqualFold(target, "DATE") && isColumn(n.child("child"))
 }
 
 // comparisons holds each operator, and its form for swapped operands.
@@ -41,7 +49,7 @@ var comparisons = map[string][2]string{
 func bounds(filter node) (found []bound) {
 	kind, children := filter.text("type"), filter.children("children")
 	switch ops, compares := comparisons[kind]; {
-	case compares && isColumn(filter.child("left")):
+	case compares && filter.child("left").contains(isColumn):
 		found = []bound{{ops[0], filter.child("left"), []node{filter.child("right")}}}
 	case compares:
 		found = []bound{{ops[1], filter.child("right"), []node{filter.child("left")}}}
@@ -53,7 +61,7 @@ func bounds(filter node) (found []bound) {
 		union := bound{op: "="}
 		for i, child := range children {
 			b := bounds(child)
-			if len(b) != 1 || b[0].op != "=" || i > 0 && !slices.Equal(b[0].column.texts("column_names"), union.column.texts("column_names")) {
+			if len(b) != 1 || b[0].op != "=" || !isColumn(b[0].column) || i > 0 && !slices.Equal(b[0].column.texts("column_names"), union.column.texts("column_names")) {
 				return nil
 			}
 			union.column, union.values = b[0].column, append(union.values, b[0].values...)
@@ -61,7 +69,7 @@ func bounds(filter node) (found []bound) {
 		return []bound{union}
 	}
 	for _, b := range found {
-		if !isColumn(b.column) || slices.ContainsFunc(b.values, func(value node) bool { return value.contains(isColumn) }) {
+		if !isColumn(b.column) && !isDateOfColumn(b.column) || slices.ContainsFunc(b.values, func(value node) bool { return value.contains(isColumn) }) {
 			return nil
 		}
 	}
@@ -87,7 +95,7 @@ func (s *Session) addConjuncts(ctx context.Context, q *Query, filters map[string
 				found = []bound{{}}
 			}
 			for j, b := range found {
-				c := Conjunct{Columns: columns, Op: b.op, Values: make([]string, len(b.values))}
+				c := Conjunct{Columns: columns, Op: b.op, Values: make([]string, len(b.values)), AsDate: isDateOfColumn(b.column)}
 				if j == 0 { // ParseView must pass BETWEEN on only once
 					c.filter = filter
 				}

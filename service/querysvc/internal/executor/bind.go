@@ -69,8 +69,7 @@ func (b *binder) resolve(ctx context.Context, ref duckdb.TableRef, mentioned []s
 		relation.SQL, err = b.store.Information(ctx, name.Table)
 		return relation, err
 	case partitions && base != "":
-		relation.SQL, err = b.store.PartitionsQuery(ctx, ddl.Name{Database: name.Database, Table: base})
-		return relation, err
+		return b.store.PartitionsRelation(ctx, b.session, ddl.Name{Database: name.Database, Table: base})
 	case slices.Contains(b.views, name):
 		return relation, invalid("view %s refers to itself", name)
 	}
@@ -115,7 +114,7 @@ func (b *binder) table(ctx context.Context, t *catalog.Table, conjuncts []duckdb
 	if b.schemaOnly {
 		return scan.Empty(req)
 	}
-	if !partition.Projected(&t.TableInput) {
+	if len(t.PartitionKeys) > 0 && !partition.Projected(&t.TableInput) {
 		if req.Partitions, err = b.store.Partitions(ctx, t); err != nil {
 			return duckdb.Relation{}, err
 		}

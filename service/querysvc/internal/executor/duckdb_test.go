@@ -23,7 +23,7 @@ import (
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 )
 
-func withDuckDB(t *testing.T) *fixture {
+func withDuckDB(t testing.TB) *fixture {
 	f := newFixture(t, "")
 	if _, err := f.cfg.Engine.Program(t.Context()); errors.Is(err, duckdbcli.ErrNotInstalled) {
 		testenv.Missing(t, "duckdb", "pip install duckdb-cli")

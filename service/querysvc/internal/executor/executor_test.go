@@ -29,14 +29,14 @@ type fixture struct {
 	writes   int
 }
 
-func newFixture(t *testing.T, program string) *fixture {
+func newFixture(t testing.TB, program string) *fixture {
 	f := &fixture{Node: testbroker.Start(t), bucket: filepath.Join(t.TempDir(), "lake"), prepared: prepared{}}
 	f.Must(os.Mkdir(f.bucket, 0o700))
 	buckets, err := lake.InDirectory(filepath.Dir(f.bucket))
 	f.Must(err)
 	engine, err := duckdb.New(duckdb.Config{Program: program, Dir: t.TempDir(), Threads: 1, MinFreeBytes: 1})
 	f.Must(err)
-	tables := catalogsvc.New(&service.Env{Broker: f.Broker, Now: time.Now}).Catalog
+	tables := catalogsvc.New(&service.Env{Broker: f.Broker, KV: f.KV, Now: time.Now}).Catalog
 	f.Executor = New(Config{Catalog: tables, Lake: buckets, Engine: engine, Broker: f.Broker, Home: testbroker.Home})
 	return f
 }

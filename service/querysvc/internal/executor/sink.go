@@ -64,14 +64,11 @@ func (r *run) send(result *metastore.Result, err error) error {
 	if err := r.sink.Columns(columns); err != nil {
 		return err
 	}
-	for _, row := range result.Rows {
+	return result.Each(func(row []string) error {
 		values := make([]*string, len(row))
 		for i := range row {
 			values[i] = &row[i]
 		}
-		if err := r.sink.Row(values); err != nil {
-			return err
-		}
-	}
-	return nil
+		return r.sink.Row(values)
+	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/metastore"
 	"github.com/runnel-io/runnel/service/querysvc/internal/output"
@@ -67,12 +68,13 @@ func (r *run) upload(ctx context.Context, to *target, root lake.Location, files 
 
 // place returns the location for each file, if the caller may write them all, and the files' partitions.
 func (r *run) place(ctx context.Context, to *target, root lake.Location, files []output.File) (objects []lake.Location, partitions []catalog.Partition, err error) {
+	folders, err := to.folders(ctx, root, files)
+	if err != nil {
+		return nil, nil, err
+	}
 	for i, f := range files {
-		at := root
+		at := folders[i]
 		if f.Partition != nil {
-			if at, err = to.folderOf(root, f.Partition); err != nil {
-				return nil, nil, err
-			}
 			partitions = append(partitions, metastore.NewPartition(f.Partition, at))
 		}
 		if !to.oneObject {
@@ -86,16 +88,29 @@ func (r *run) place(ctx context.Context, to *target, root lake.Location, files [
 	return objects, partitions, nil
 }
 
-func (to *target) folderOf(root lake.Location, values []string) (lake.Location, error) {
-	path, known := partition.Path(to.table.PartitionKeys, values), metastore.Find(to.known, values)
-	if known == nil || known.StorageDescriptor.Location == "" {
-		return root.Join(path + "/"), nil
+// folders returns the folder for each file. A partition that exists keeps its location.
+func (to *target) folders(ctx context.Context, root lake.Location, files []output.File) ([]lake.Location, error) {
+	folders := lists.Map(files, func(f output.File) lake.Location {
+		if f.Partition == nil {
+			return root
+		}
+		return root.Join(partition.Path(to.table.PartitionKeys, f.Partition) + "/")
+	})
+	if to.known == nil {
+		return folders, nil
 	}
-	if !output.Fits(&to.table, known) {
-		return root, invalid("cannot insert into partition %s, because its format differs from the table's", path)
-	}
-	at, err := lake.Parse(known.StorageDescriptor.Location)
-	return at.Folder(), err
+	wanted := lists.Map(files, func(f output.File) []string { return f.Partition })
+	return folders, to.known.Find(ctx, wanted, func(i int, p catalog.Partition) error {
+		if p.StorageDescriptor == nil || p.StorageDescriptor.Location == "" {
+			return nil
+		}
+		if !output.Fits(&to.table, &p) {
+			return invalid("cannot insert into partition %s, because its format differs from the table's", partition.Path(to.table.PartitionKeys, p.Values))
+		}
+		at, err := lake.Parse(p.StorageDescriptor.Location)
+		folders[i] = at.Folder()
+		return err
+	})
 }
 
 // putManifest returns nil if the request has no output location.

@@ -104,10 +104,10 @@ func namesOf(columns []catalog.Column) []string {
 // target is where the rows of a query go.
 type target struct {
 	table     catalog.TableInput
-	columns   []string            // the table's column for each column of the query
-	known     []catalog.Partition // the table's partitions so far
-	isNew     bool                // the location must be empty, and the query defines the columns
-	oneObject bool                // the location names an object
+	columns   []string              // the table's column for each column of the query
+	known     *catalog.PartitionSet // nil unless the table exists and registers its partitions
+	isNew     bool                  // the location must be empty, and the query defines the columns
+	oneObject bool                  // the location names an object
 	noData    bool
 	// commit, if set, records the written partitions in the catalog when all objects are stored.
 	commit func([]catalog.Partition) error

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/domain/partkey"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
@@ -21,28 +23,35 @@ import (
 // maxRepairFolders limits the folders at one level that MSCK REPAIR TABLE holds in memory.
 const maxRepairFolders = 100_000
 
+// dropBatch is the number of partitions that DROP PARTITION deletes at once.
+const dropBatch = 500
+
 // Partitions returns the partitions that the catalog has for a table.
-func (s *Store) Partitions(ctx context.Context, t *catalog.Table) ([]catalog.Partition, error) {
-	if len(t.PartitionKeys) == 0 {
-		return nil, nil
-	}
+func (s *Store) Partitions(ctx context.Context, t *catalog.Table) (*catalog.PartitionSet, error) {
 	if err := s.may("GetPartitions", nameOf(t)); err != nil {
 		return nil, err
 	}
-	all, _, err := s.Catalog.Partitions(ctx, s.Realm, t.DatabaseName, t.Name)
-	if slices.ContainsFunc(all, func(p catalog.Partition) bool { return len(p.Values) != len(t.PartitionKeys) }) {
-		return nil, stream.Errorf(stream.CodeFenced, "the partition keys of table %s changed; run the statement again", nameOf(t))
+	set, err := s.Catalog.OpenPartitions(ctx, s.Realm, t.DatabaseName, t.Name)
+	if err == nil && len(set.Table.PartitionKeys) != len(t.PartitionKeys) {
+		return nil, keysChanged(t)
 	}
-	return all, err
+	return set, err
 }
 
-// Find returns the partition with the given values from the result of Partitions, or nil.
-func Find(sorted []catalog.Partition, values []string) *catalog.Partition {
-	i, found := slices.BinarySearchFunc(sorted, values, func(p catalog.Partition, v []string) int { return slices.Compare(p.Values, v) })
-	if !found {
-		return nil
-	}
-	return &sorted[i]
+func keysChanged(t *catalog.Table) error {
+	return stream.Errorf(stream.CodeFenced, "the partition keys of table %s changed; run the statement again", nameOf(t))
+}
+
+// eachValues visits the values of the partitions that q selects. There is one value for each key.
+func eachValues(ctx context.Context, set *catalog.PartitionSet, q catalog.PartitionQuery, visit func(values []string) error) error {
+	q.ValuesOnly = true
+	_, err := set.Scan(ctx, q, func(p catalog.Partition, _ int) error {
+		if len(p.Values) != len(set.Table.PartitionKeys) {
+			return keysChanged(&set.Table)
+		}
+		return visit(p.Values)
+	})
+	return err
 }
 
 // NewPartition returns a partition that follows its table's columns and format.
@@ -66,7 +75,7 @@ func (s *Store) Register(ctx context.Context, n ddl.Name, add []catalog.Partitio
 }
 
 // partitioned returns a table that has partition keys, and its partitions.
-func (s *Store) partitioned(ctx context.Context, operation string, n ddl.Name) (*catalog.Table, []catalog.Partition, error) {
+func (s *Store) partitioned(ctx context.Context, operation string, n ddl.Name) (*catalog.Table, *catalog.PartitionSet, error) {
 	t, err := s.tableFor(ctx, operation, n)
 	if err != nil {
 		return nil, nil, err
@@ -141,12 +150,22 @@ func (s *Store) addPartitions(ctx context.Context, st *ddl.AddPartitions) error 
 			return err
 		}
 		path := partition.Path(t.PartitionKeys, add[i].Values)
-		if !st.IfNotExists && (named[path] || Find(known, add[i].Values) != nil) {
-			return stream.Errorf(stream.CodeInUse, "partition %.500s already exists", path)
+		if !st.IfNotExists && named[path] {
+			return partitionExists(t, add[i])
 		}
 		named[path] = true
 	}
+	if !st.IfNotExists {
+		wanted := lists.Map(add, func(p catalog.Partition) []string { return p.Values })
+		if err := known.Find(ctx, wanted, func(_ int, p catalog.Partition) error { return partitionExists(t, p) }); err != nil {
+			return err
+		}
+	}
 	return s.Register(ctx, st.Name, add)
+}
+
+func partitionExists(t *catalog.Table, p catalog.Partition) error {
+	return stream.Errorf(stream.CodeInUse, "partition %.500s already exists", partition.Path(t.PartitionKeys, p.Values))
 }
 
 func (s *Store) dropPartitions(ctx context.Context, st *ddl.DropPartitions) error {
@@ -154,28 +173,67 @@ func (s *Store) dropPartitions(ctx context.Context, st *ddl.DropPartitions) erro
 	if err != nil {
 		return err
 	}
-	drop := map[int]bool{}
-	for n, clause := range st.Partitions {
-		values, err := valuesOf(t, clause)
-		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+	patterns := make([][]string, len(st.Partitions))
+	for i, clause := range st.Partitions {
+		if patterns[i], err = valuesOf(t, clause); err != nil {
 			return err
 		}
-		found := false
-		for i := range known {
-			if slices.EqualFunc(values, known[i].Values, func(want, have string) bool { return want == "" || want == have }) {
-				drop[i], found = true, true
+	}
+	if !st.IfExists { // then nothing is dropped unless every clause matches
+		found := make([]bool, len(patterns))
+		err := eachValues(ctx, known, matching(patterns), func(values []string) error {
+			for i, pattern := range patterns {
+				found[i] = found[i] || matches(pattern, values)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		if i := slices.Index(found, false); i >= 0 {
+			return stream.Errorf(stream.CodeNotFound, "no partition of table %s matches PARTITION clause %d", nameOf(t), i+1)
+		}
+	}
+	return dropAll(ctx, known, matching(patterns))
+}
+
+// matches reports whether a partition has the values of a pattern, in which "" stands for any value.
+func matches(pattern, values []string) bool {
+	return slices.EqualFunc(pattern, values, func(want, have string) bool { return want == "" || want == have })
+}
+
+// matching returns a query for the partitions that match any of the patterns.
+func matching(patterns [][]string) catalog.PartitionQuery {
+	bounds := make([]partkey.Bound, len(patterns))
+	for i, pattern := range patterns {
+		for key, value := range pattern {
+			if value != "" {
+				bounds[i] = partkey.And(bounds[i], partkey.Compare(key, partkey.Text, "=", value))
 			}
 		}
-		if !found && !st.IfExists {
-			return stream.Errorf(stream.CodeNotFound, "no partition of table %s matches PARTITION clause %d", nameOf(t), n+1)
-		}
 	}
-	for i := range drop {
-		if err := s.Catalog.DeletePartition(ctx, s.Realm, t.DatabaseName, t.Name, known[i].Values); err != nil && !missing(err) {
-			return err
-		}
+	return catalog.PartitionQuery{Within: partkey.Or(bounds...), Filter: func(values []string) bool {
+		return slices.ContainsFunc(patterns, func(pattern []string) bool { return matches(pattern, values) })
+	}}
+}
+
+func dropAll(ctx context.Context, set *catalog.PartitionSet, q catalog.PartitionQuery) error {
+	var batch [][]string
+	flush := func() error {
+		failed, err := set.Delete(ctx, batch)
+		batch = nil
+		return cmp.Or(err, cmp.Or(slices.DeleteFunc(failed, missing)...))
 	}
-	return nil
+	err := eachValues(ctx, set, q, func(values []string) error {
+		if batch = append(batch, values); len(batch) < dropBatch {
+			return nil
+		}
+		return flush()
+	})
+	if err != nil || len(batch) == 0 {
+		return err
+	}
+	return flush()
 }
 
 func (s *Store) movePartition(ctx context.Context, st *ddl.MovePartition) error {
@@ -187,7 +245,14 @@ func (s *Store) movePartition(ctx context.Context, st *ddl.MovePartition) error 
 	if err != nil {
 		return err
 	}
-	p := Find(known, moved.Values)
+	var p *catalog.Partition
+	err = known.Find(ctx, [][]string{moved.Values}, func(_ int, found catalog.Partition) error {
+		p = &found
+		return nil
+	})
+	if err != nil {
+		return err
+	}
 	if p == nil {
 		return stream.Errorf(stream.CodeNotFound, "partition %.500s does not exist", partition.Path(t.PartitionKeys, moved.Values))
 	}
@@ -218,23 +283,35 @@ func (s *Store) Repair(ctx context.Context, n ddl.Name) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A folder may be registered under other values than its name gives. Its rows must not count twice.
-	registered := map[string]bool{}
-	for _, p := range known {
-		if p.StorageDescriptor == nil {
-			continue
-		}
-		if at, err := lake.Parse(p.StorageDescriptor.Location); err == nil {
-			registered[at.Folder().String()] = true
-		}
+	if found, err = unregistered(ctx, known, found); err != nil {
+		return nil, err
 	}
-	found = slices.DeleteFunc(found, func(p catalog.Partition) bool {
-		return Find(known, p.Values) != nil || registered[p.StorageDescriptor.Location]
-	})
 	for _, p := range found {
 		r.add("Repair: Added partition to metastore " + t.Name + ":" + partition.Path(t.PartitionKeys, p.Values))
 	}
 	return r, s.Register(ctx, n, found)
+}
+
+// unregistered returns the folders whose values and location no partition has. A folder may be
+// registered under other values than its name gives, and its rows must not count twice.
+func unregistered(ctx context.Context, known *catalog.PartitionSet, folders []catalog.Partition) ([]catalog.Partition, error) {
+	keyOf := func(p catalog.Partition) string { return string(partkey.Append(nil, p.Values)) }
+	newValues, newLocations := map[string]bool{}, map[string]bool{}
+	for _, p := range folders {
+		newValues[keyOf(p)], newLocations[p.StorageDescriptor.Location] = true, true
+	}
+	_, err := known.Scan(ctx, catalog.PartitionQuery{}, func(p catalog.Partition, _ int) error {
+		delete(newValues, keyOf(p))
+		if p.StorageDescriptor != nil {
+			if at, err := lake.Parse(p.StorageDescriptor.Location); err == nil {
+				delete(newLocations, at.Folder().String())
+			}
+		}
+		return nil
+	})
+	return slices.DeleteFunc(folders, func(p catalog.Partition) bool {
+		return !newValues[keyOf(p)] || !newLocations[p.StorageDescriptor.Location]
+	}), err
 }
 
 // findFolders descends one level for each partition key, so it never lists the partitions' objects.
@@ -261,7 +338,7 @@ func (s *Store) findFolders(ctx context.Context, t *catalog.Table, skipped *Resu
 				}
 			}
 			if len(next) > maxRepairFolders {
-				return nil, invalid("table %s has more than %d partition folders; use partition projection", nameOf(t), maxRepairFolders)
+				return nil, invalid("table %s has more than %d partition folders; use ALTER TABLE ADD PARTITION or partition projection", nameOf(t), maxRepairFolders)
 			}
 		}
 		level = next

@@ -14,10 +14,25 @@ import (
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
 )
 
-// Result is a small table of text.
+// Result is a table of text.
 type Result struct {
 	Columns []string
 	Rows    [][]string
+
+	stream func(emit func(row []string) error) error // replaces Rows if they may not fit in memory
+}
+
+// Each passes the rows to emit, up to its first error.
+func (r *Result) Each(emit func(row []string) error) error {
+	if r.stream != nil {
+		return r.stream(emit)
+	}
+	for _, row := range r.Rows {
+		if err := emit(row); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func newResult(columns ...string) *Result { return &Result{Columns: columns} }
@@ -70,8 +85,10 @@ func (s *Store) Show(ctx context.Context, st *ddl.Show) (*Result, error) {
 	case ddl.ShowPartitions:
 		t, all, err := s.partitioned(ctx, "GetTable", st.Name)
 		r := newResult("partition")
-		for _, p := range all {
-			r.add(partition.Path(t.PartitionKeys, p.Values))
+		r.stream = func(emit func([]string) error) error {
+			return eachValues(ctx, all, catalog.PartitionQuery{}, func(values []string) error {
+				return emit([]string{partition.Path(t.PartitionKeys, values)})
+			})
 		}
 		return r, err
 	}

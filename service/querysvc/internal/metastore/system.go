@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -52,7 +53,7 @@ func (s *Store) Information(ctx context.Context, table string) (string, error) {
 			r.addInformation(table, &tables[i])
 		}
 	}
-	return r.query(map[string]string{"ordinal_position": "BIGINT"}, "")
+	return r.query(map[string]string{"ordinal_position": "BIGINT"})
 }
 
 func (r *Result) addInformation(table string, t *catalog.Table) {
@@ -80,32 +81,46 @@ func (r *Result) addInformation(table string, t *catalog.Table) {
 	}
 }
 
-// PartitionsQuery returns a SELECT for "table$partitions", which has a row for each partition.
-func (s *Store) PartitionsQuery(ctx context.Context, n ddl.Name) (string, error) {
+// PartitionsRelation returns "table$partitions", which has a row for each partition. The rows go to a
+// scratch file, because there can be millions.
+func (s *Store) PartitionsRelation(ctx context.Context, session *duckdb.Session, n ddl.Name) (duckdb.Relation, error) {
 	t, all, err := s.partitioned(ctx, "GetTable", n)
 	if err != nil {
-		return "", err
+		return duckdb.Relation{}, err
 	}
-	r, types := newResult(), map[string]string{}
+	var names []string
+	types := map[string]string{}
 	for _, key := range t.PartitionKeys {
-		r.Columns = append(r.Columns, key.Name)
+		names = append(names, key.Name)
 		if types[key.Name], err = scan.DuckDBType(key.Type); err != nil {
-			return "", err
+			return duckdb.Relation{}, err
 		}
 	}
-	for _, p := range all {
-		r.add(p.Values...)
+	file, err := os.CreateTemp(session.Dir(), "partitions")
+	if err != nil {
+		return duckdb.Relation{}, stream.Wrap(stream.CodeInternal, err, "create a scratch file")
 	}
-	return r.query(types, partition.Null)
+	defer file.Close()
+	out := session.ScratchWriter(file)
+	lines := json.NewEncoder(out)
+	err = eachValues(ctx, all, catalog.PartitionQuery{}, func(values []string) error { return lines.Encode(values) })
+	sql := fmt.Sprintf("SELECT %s FROM read_json(%s, format = 'newline_delimited', records = false, columns = {r: 'VARCHAR[]'}, hive_partitioning = false) AS source",
+		selectList(names, types, partition.Null), duckdb.Literal(file.Name()))
+	return duckdb.Relation{SQL: sql, Files: []string{file.Name()}}, cmp.Or(err, out.Flush())
 }
 
-// query returns a SELECT of r, in which the text null becomes NULL. DuckDB parses one JSON literal
-// much faster than a VALUES list.
-func (r *Result) query(types map[string]string, null string) (string, error) {
-	items := make([]string, len(r.Columns))
-	for i, name := range r.Columns {
+// selectList turns the list of texts source.r into columns, in which the text null becomes NULL.
+func selectList(names []string, types map[string]string, null string) string {
+	items := make([]string, len(names))
+	for i, name := range names {
 		items[i] = fmt.Sprintf("CAST(nullif(source.r[%d], %s) AS %s) AS %s", i+1, duckdb.Literal(null), cmp.Or(types[name], "VARCHAR"), duckdb.Identifier(name))
 	}
+	return strings.Join(items, ", ")
+}
+
+// query returns a SELECT of r, in which empty text becomes NULL. DuckDB parses one JSON literal
+// much faster than a VALUES list.
+func (r *Result) query(types map[string]string) (string, error) {
 	// Rows share long names in memory but not as text, so the size is checked while it grows.
 	const maxBytes = 32 << 20
 	var rows []byte
@@ -116,5 +131,5 @@ func (r *Result) query(types map[string]string, null string) (string, error) {
 		}
 	}
 	list := "[" + strings.TrimSuffix(string(rows), ",") + "]"
-	return fmt.Sprintf(`SELECT %s FROM unnest(from_json(%s, '[["VARCHAR"]]')) AS source(r)`, strings.Join(items, ", "), duckdb.Literal(list)), nil
+	return fmt.Sprintf(`SELECT %s FROM unnest(from_json(%s, '[["VARCHAR"]]')) AS source(r)`, selectList(r.Columns, types, ""), duckdb.Literal(list)), nil
 }

@@ -11,10 +11,11 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/domain/partkey"
 )
 
 // Null is the partition value that Hive uses for NULL.
-const Null = "__HIVE_DEFAULT_PARTITION__"
+const Null = partkey.Null
 
 // Path returns the folders of a partition, such as "year=2026/month=03", escaped as Hive does.
 // There must be a value for each key.

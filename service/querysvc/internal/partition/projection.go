@@ -145,7 +145,7 @@ func (p *Projection) enumerate(conjuncts []duckdb.Conjunct) (string, error) {
 		domain := p.domains[i]
 		if domain == "" {
 			at := slices.IndexFunc(conjuncts, func(c duckdb.Conjunct) bool {
-				return c.Op == "=" && slices.Equal(c.Columns, []string{key.Name})
+				return c.Op == "=" && !c.AsDate && slices.Equal(c.Columns, []string{key.Name})
 			})
 			if at < 0 {
 				return "", invalid("the partition key %s is injected, so the WHERE clause must compare it with constants by = or IN", key.Name)

@@ -1,16 +1,13 @@
 package scan
 
 import (
-	"cmp"
 	"context"
-	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/service/lake"
@@ -21,7 +18,6 @@ import (
 
 const (
 	maxFiles         = 100_000 // that one reference to a table may list
-	maxFormats       = 100     // among the partitions that it reads
 	parallelListings = 8
 	// blindListings is how many projected folders are listed without first looking at their parents.
 	blindListings = 32
@@ -61,45 +57,6 @@ func (s *scanner) folders(ctx context.Context) ([]folder, error) {
 		return tree.mayHave(ctx, location)
 	})
 	return lists.Map(projected, func(p partition.Partition) folder { return folder{p, s.format} }), err
-}
-
-func (s *scanner) registeredFolders(ctx context.Context) ([]folder, error) {
-	for _, p := range s.Partitions {
-		if len(p.Values) != len(s.keys) {
-			return nil, invalid("the partition %.200q does not have one value for each of the %d partition keys", p.Values, len(s.keys))
-		}
-	}
-	kept, err := partition.Prune(ctx, s.Session, s.keys, s.Conjuncts, s.Partitions, func(p catalog.Partition, key int) string { return p.Values[key] })
-	if err != nil {
-		return nil, err
-	}
-	folders, formats := make([]folder, len(kept)), []*serde.Format{s.format}
-	for i, p := range kept {
-		name, whole := partition.Path(s.Table.PartitionKeys, p.Values), s.Table.StorageDescriptor
-		own := cmp.Or(p.StorageDescriptor, &catalog.StorageDescriptor{})
-		location := cmp.Or(own.Location, strings.TrimSuffix(whole.Location, "/")+"/"+name)
-		folders[i] = folder{partition.Partition{Values: p.Values, Location: location}, s.format}
-		if own.SerdeInfo == nil || own.SerdeInfo == whole.SerdeInfo || own.SerdeInfo.SerializationLibrary == "" {
-			continue
-		}
-		if err := context.Cause(ctx); err != nil { // there may be thousands of properties and partitions
-			return nil, err
-		}
-		format, err := serde.ParseFormat(&s.Table.TableInput, own)
-		if err != nil {
-			return nil, invalid("partition %s: %v", name, err)
-		}
-		// Partitions that share a format share a reader.
-		at := slices.IndexFunc(formats, func(f *serde.Format) bool { return reflect.DeepEqual(f, format) })
-		if at < 0 {
-			at, formats = len(formats), append(formats, format)
-		}
-		if at == maxFormats {
-			return nil, invalid("its partitions have more than %d different formats", maxFormats)
-		}
-		folders[i].format = formats[at]
-	}
-	return folders, nil
 }
 
 // folderTree rules out projected folders by listing their parents, so that a year without data

@@ -29,7 +29,7 @@ import (
 // Request is one reference to a table in a query.
 type Request struct {
 	Table      catalog.Table
-	Partitions []catalog.Partition // unused if the table's partitions are projected
+	Partitions Partitions // unused if the table has no partition keys, or projects its partitions
 	Lake       *lake.View
 	Session    *duckdb.Session
 	Conjuncts  []duckdb.Conjunct // conditions that every needed row satisfies

@@ -4,6 +4,7 @@ package scan
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -35,6 +36,7 @@ func must(t testing.TB, err error) {
 type fixture struct {
 	Request
 
+	Partitions     []catalog.Partition
 	dir            string
 	listed, opened atomic.Int64 // by the last query
 }
@@ -44,6 +46,7 @@ func newFixture(t testing.TB, config duckdb.Config) *fixture {
 	engine, err := duckdb.New(config)
 	must(t, err)
 	f := &fixture{dir: filepath.Join(t.TempDir(), "lake")}
+	f.Request.Partitions = f
 	if f.Session, err = engine.Open(t.Context()); errors.Is(err, duckdbcli.ErrNotInstalled) {
 		testenv.Missing(t, "duckdb", "pip install duckdb-cli")
 	}
@@ -62,6 +65,19 @@ func newFixture(t testing.TB, config duckdb.Config) *fixture {
 	})
 	t.Cleanup(f.Lake.Close)
 	return f
+}
+
+// Scan implements Partitions. Like the catalog, it leaves out those outside the query's bound.
+func (f *fixture) Scan(_ context.Context, q catalog.PartitionQuery, visit func(catalog.Partition, int) error) ([]string, error) {
+	for _, p := range f.Partitions {
+		if q.Within.Skip(p.Values, nil) != nil {
+			continue
+		}
+		if err := visit(p, 200); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
 }
 
 var serdes = map[string]string{

@@ -38,7 +38,8 @@ func (req *Request) keepSpellings(path string, columns []catalog.Column) (string
 		return "", stream.Wrap(stream.CodeInternal, err, "create a scratch file")
 	}
 	req.Session.Alias(out.Name(), "stream "+req.Stream)
-	err = textprep.QuoteNumbers(scratchFile{out, req.Session}, in, []hive.Field{{Name: "r", Type: record}})
+	quoted := req.Session.ScratchWriter(out)
+	err = textprep.QuoteNumbers(quoted, in, []hive.Field{{Name: "r", Type: record}})
 	_ = os.Remove(path) // otherwise it goes with the session
-	return out.Name(), cmp.Or(err, out.Close())
+	return out.Name(), cmp.Or(err, quoted.Flush(), out.Close())
 }

@@ -3,7 +3,6 @@
 package streamtable
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"io"
@@ -54,7 +53,7 @@ func Open(ctx context.Context, req Request) (duckdb.Relation, error) {
 		}
 		defer file.Close()
 		req.Session.Alias(file.Name(), "stream "+req.Stream)
-		out := bufio.NewWriterSize(scratchFile{file, req.Session}, 1<<20)
+		out := req.Session.ScratchWriter(file)
 		rows := newEncoder(out, req.Columns)
 		rows.renamed = renamed
 		if err = req.copy(ctx, snapshot.Scan(start), rows); err == nil && rows.count == 0 {
@@ -119,21 +118,4 @@ func (req *Request) noteEncryption(r *shardscan.Record) {
 	if r.Encrypted && req.OnEncrypted != nil {
 		req.OnEncrypted()
 	}
-}
-
-// scratchFile fails when a session's scratch space is used up.
-type scratchFile struct {
-	file    *os.File
-	session *duckdb.Session
-}
-
-func (f scratchFile) Write(data []byte) (int, error) {
-	if err := f.session.CheckScratch(); err != nil {
-		return 0, err
-	}
-	n, err := f.file.Write(data)
-	if err != nil {
-		return n, stream.Wrap(stream.CodeInternal, err, "write a scratch file")
-	}
-	return n, nil
 }
