@@ -22,6 +22,8 @@ import (
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/objectstore"
+	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/faultfs"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -36,10 +38,14 @@ func TestMixedBlocksInTheTier(t *testing.T) {
 		store, err := objectstore.OpenFolder(t.Context(), objectstore.Config{Location: tierDir})
 		noError(t, err)
 		defer store.Close()
+		restoredDir := t.TempDir()
 		open := func(dir string, localAge time.Duration) *cluster {
 			return start(t, 1, dir, func(cfg *node.Config) {
 				cfg.Keys, cfg.TierTo, cfg.Broker.TierLocalAge = ring, tierDir, localAge
 				cfg.Broker.TailCacheBytes, cfg.Broker.AwaitChanges = 1, true
+				if dir != restoredDir { // a node evicts early if the machine's disk is nearly full
+					cfg.FS = &faultfs.Sized{FS: storage.OSFS(), TotalBytes: 1 << 40}
+				}
 			})
 		}
 		hasAll := func(c *cluster, when string) {
@@ -63,7 +69,7 @@ func TestMixedBlocksInTheTier(t *testing.T) {
 		testenv.Eventually(t, "an eviction", func() bool { return c.evictedBytes() > 0 })
 		hasAll(c, "after the eviction")
 		to := backup.Dir(t.TempDir())
-		cfg := restore.Config{From: to, Manifest: c.backup(t, to), Dir: t.TempDir(), Tier: store, Random: rand.Reader, Now: time.Now}
+		cfg := restore.Config{From: to, Manifest: c.backup(t, to), Dir: restoredDir, Tier: store, Random: rand.Reader, Now: time.Now}
 		c.stop(t)
 
 		verified, err := restore.Verify(t.Context(), cfg)
