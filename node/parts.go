@@ -143,6 +143,9 @@ func (g *gathering) metCluster(by *nodev1.Greeting) error {
 		g.tell("waiting for node %s, which forms the cluster from its parts", founder)
 		return nil
 	}
-	return fmt.Errorf("%w: %s holds %s, but the node at %s already belongs to cluster %s; stop that node or correct --join, or use an empty --data-dir to join that cluster",
-		ErrParts, g.n.cfg.DataDir, g.n.assembly.Load().Part, by.GetAddress(), by.GetCluster())
+	part, remedy := g.n.assembly.Load().Part, "correct --join, or use an empty --data-dir to join that cluster"
+	if by.GetCluster() == part.Origin { // this directory may have the only copy of some records
+		remedy = "that is the old cluster, so stop that node, and make it a part or leave it out of --join"
+	}
+	return fmt.Errorf("%w: %s holds %s, but the node at %s already belongs to cluster %s; %s", ErrParts, g.n.cfg.DataDir, part, by.GetAddress(), by.GetCluster(), remedy)
 }

@@ -137,7 +137,8 @@ func TestRestoreAndRecoverInParts(t *testing.T) {
 		_, err := ring.Create(keyring.DefaultAlias, time.Now())
 		noError(t, err)
 		withRing := func(cfg *node.Config) { cfg.Keys = ring }
-		old, l, to := start(t, 1, "", withRing, withGroups(3)), newLedger(), backup.Dir(t.TempDir())
+		secondRelease := func(cfg *node.Config) { cfg.Broker.Supports = 5 }
+		old, l, to := start(t, 1, "", secondRelease, withRing, withGroups(3)), newLedger(), backup.Dir(t.TempDir())
 		old.create(t, "load", 1)
 		old.create(t, "bulk", 6)
 		noError(t, old.nodes[0].Broker().StartEncryption(t.Context(), "bulk", keyring.DefaultAlias))
@@ -170,6 +171,9 @@ func TestRestoreAndRecoverInParts(t *testing.T) {
 			t.Errorf("the parts have %d of %d records", records, len(l.seen))
 		}
 		c := startIn(t, dirs, withRing)
+		if version := c.nodes[0].Broker().Topology().Version; version != 5 {
+			t.Errorf("the restored cluster has format version %d", version)
+		}
 		continues(c)
 		c.stop(t)
 
@@ -190,6 +194,10 @@ func TestWrongPartsChangeNothing(t *testing.T) {
 		restoreParts(t, cfg, dirs)
 		restoreParts(t, cfg, again)
 		restoreParts(t, restore.Config{From: to, Manifest: old.backup(t, to)}, other)
+		joining := func(c *cluster) func(*node.Config) {
+			return func(cfg *node.Config) { cfg.Join, cfg.Expect = []string{c.nodes[0].Broker().Cluster().Self().Peer}, 2 }
+		}
+		wantStartError(t, "that is the old cluster", dirs[:1], joining(old))
 		old.stop(t)
 
 		wantStartError(t, "both have part 1/2", []string{dirs[0], again[0]})
@@ -201,9 +209,7 @@ func TestWrongPartsChangeNothing(t *testing.T) {
 			t.Errorf("recovery of a restored part: %v", err)
 		}
 		c := startIn(t, dirs, withReplicas(1))
-		wantStartError(t, "already belongs to cluster", again[1:], func(cfg *node.Config) {
-			cfg.Join, cfg.Expect = []string{c.nodes[0].Broker().Cluster().Self().Peer}, 2
-		})
+		wantStartError(t, "already belongs to cluster", again[1:], joining(c))
 		c.wantRecords(t, "s", l)
 		c.stop(t)
 		c = startIn(t, dirs, func(cfg *node.Config) { cfg.Expect = 0 })
