@@ -210,6 +210,14 @@ func populate(t *testing.T, c *cluster) {
 	// Signing out writes such a document, but needs strict mode.
 	check(t, c.nodes[0].Broker().SetDocument(ctx, "console/signed-out/RNLKEY", 0, []byte(`{"through":4102444800}`)))
 
+	// After finalize, a page of partitions remains only if one of them is too long for a row.
+	const oldTable = "/000000000000/us-east-1/web/old"
+	check(t, c.nodes[0].Broker().SetDocument(ctx, "catalog/table"+oldTable, 0,
+		[]byte(`{"Format":1,"Table":{"ID":"OLD","Versions":[{"Name":"old","PartitionKeys":[{"Name":"k"}]}]}}`)))
+	check(t, c.nodes[0].Broker().SetDocument(ctx, "catalog/partitions"+oldTable+"/old/00", 0,
+		fmt.Appendf(nil, `{"Format":1,"Partitions":[{"Values":["%020000d"]}]}`, 1)))
+	time.Sleep(6 * time.Second) // the catalog records that in a row, which must be in the backup
+
 	// The event stays in its outbox, because the stream does not exist.
 	txn := kv.Txn{
 		If: []kv.Condition{{Key: []byte("k")}}, Put: []kv.Put{{Key: []byte("k"), Value: []byte("v")}},

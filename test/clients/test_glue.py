@@ -125,3 +125,26 @@ def test_registry(glue):
     glue.delete_registry(RegistryId=registry)
     with refused("EntityNotFoundException"):
         glue.get_registry(RegistryId=registry)
+
+
+def test_more_partitions_than_fit_in_metadata(glue, database):
+    """Their 18 MiB exceed both an account's metadata and one response."""
+    glue.create_table(DatabaseName=database, TableInput=clicks("id"))
+    table = {"DatabaseName": database, "TableName": "clicks"}
+    values = [[str(year), f"{month:02}"] for year in range(1950, 2050) for month in range(1, 13)]
+    for at in range(0, len(values), 100):
+        batch = [{"Values": v, "Parameters": {"note": "x" * 16_000}} for v in values[at:at + 100]]
+        assert glue.batch_create_partition(**table, PartitionInputList=batch)["Errors"] == []
+
+    def find(**request):
+        return [p["Values"] for p in pages(glue, "get_partitions", "Partitions", **table, **request)]
+
+    assert find(Expression="year = 2026 AND month = '03'") == [["2026", "03"]]
+    assert find(Expression="month = '03'") == values[2::12]
+    assert sorted(v for n in range(3) for v in find(Segment={"SegmentNumber": n, "TotalSegments": 3})) == values
+    assert len(glue.get_partitions(**table)["Partitions"]) < 300
+    some = glue.batch_get_partition(**table, PartitionsToGet=[{"Values": v} for v in values[:1000]])
+    assert some["UnprocessedKeys"] and [p["Values"] for p in some["Partitions"] + some["UnprocessedKeys"]] == values[:1000]
+    glue.delete_table(DatabaseName=database, Name="clicks")
+    glue.create_table(DatabaseName=database, TableInput=clicks("id"))
+    assert find() == []
