@@ -1,6 +1,9 @@
 package metadata
 
-import "github.com/runnel-io/runnel/stream"
+import (
+	"github.com/runnel-io/runnel/broker/metadata/internal/rejection"
+	"github.com/runnel-io/runnel/stream"
+)
 
 // A channel is a delivery stream whose name stream.IsChannel knows: it takes its records from an
 // ON_DEMAND stream, which stays as long as the channel does.
@@ -19,7 +22,7 @@ func (m *Machine) checkChannel(d *Delivery) *stream.Error {
 	}
 	for _, other := range m.deliveries { // one for each kind of destination
 		if other.Source == d.Source && stream.IsChannel(other.Name) && other.ToTable == d.ToTable {
-			return m.cfg.Account.tooManyChannels(d)
+			return errTooManyChannels(m.cfg.Account, d)
 		}
 	}
 	return nil
@@ -46,8 +49,8 @@ func (m *Machine) likeDelivery(name string) (n int) {
 	return n
 }
 
-func (a Account) tooManyChannels(d *Delivery) *stream.Error {
-	a, name := a.of(d.Source)
+func errTooManyChannels(a Account, d *Delivery) *stream.Error {
+	a, name := rejection.Owner(a, d.Source)
 	to := "bucket"
 	if d.ToTable {
 		to = "table"
@@ -55,8 +58,8 @@ func (a Account) tooManyChannels(d *Delivery) *stream.Error {
 	return stream.Errorf(stream.CodeLimitExceeded, "Stream %s under account %s already has a channel to a %s; the limit is one.", name, a.ID, to)
 }
 
-func (a Account) hasChannel(name, channel string) *stream.Error {
-	_, channel = a.of(channel)
-	a, name = a.of(name)
+func errHasChannel(a Account, name, channel string) *stream.Error {
+	_, channel = rejection.Owner(a, channel)
+	a, name = rejection.Owner(a, name)
 	return stream.Errorf(stream.CodeInUse, "Stream %s under account %s has the channel %s, which must be deleted first.", name, a.ID, channel)
 }

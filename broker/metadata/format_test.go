@@ -119,9 +119,9 @@ func TestRowsAreWhatTheFormatSays(t *testing.T) {
 			sys.encode(),
 		},
 		{"freeze", "01" + zeros[2:] + "01" + "ac02", freeze{[16]byte{15: 1}, 300}.encode()},
-		{"consumer", "01" + "02" + "03" + "04" + "01" + "0161" + "0162" + "027b7d", (&Consumer{
+		{"consumer", "01" + "02" + "03" + "04" + "01" + "0161" + "0162" + "027b7d", encodeConsumer(&Consumer{
 			Name: "c", CreatedSec: 2, ReadyMs: 3, GoneMs: 4, Tags: []Tag{{"a", "b"}}, Policy: "{}",
-		}).encode()},
+		})},
 		{"commitment", "01" + "02" + "ac02", Commitment{StartedMs: 2, EndsMs: 300}.encode()},
 		{"tombstone", "01" + "ac02", encodeTombstone(300)},
 		{"cluster", "01" + "03" + "05" + "02" + "01" + "01" + "ac02", (&Topology{

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 
+	"github.com/runnel-io/runnel/broker/metadata/internal/rejection"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -70,15 +71,15 @@ func (m *Machine) admitQueue(s *Stream, l Limits) *stream.Error {
 	if s.Status != Active && s.Status != Updating {
 		return m.cfg.Account.NotActive(s.Name, s.Status)
 	}
-	if a, name := m.cfg.Account.of(s.Name); s.settings.Mode != OnDemand {
+	if a, name := rejection.Owner(m.cfg.Account, s.Name); s.settings.Mode != OnDemand {
 		return stream.Errorf(stream.CodeInvalidArgument, "Queues require an on-demand stream, but stream %s under account %s is provisioned. "+
 			"Switch it with UpdateStreamMode, or run: runnel stream update %s --mode on-demand", name, a.ID, s.Name)
 	}
 	return m.checkConsumerLimit(s, l)
 }
 
-func (a Account) hasQueues(s *Stream) *stream.Error {
-	a, name := a.of(s.Name)
+func errHasQueues(a Account, s *Stream) *stream.Error {
+	a, name := rejection.Owner(a, s.Name)
 	return stream.Errorf(stream.CodeInUse, "Stream %s under account %s has %d queue(s), which must be deleted first.", name, a.ID, s.settings.Queues)
 }
 

@@ -127,7 +127,7 @@ func (c *SetPolicy) Bound(int64, Limits) {}
 func (c *SetPolicy) subject() string { return c.Resource.Stream }
 
 func (c *SetPolicy) fields(f *codec) {
-	c.Resource.fields(f)
+	f.resource(&c.Resource)
 	f.string(&c.Policy)
 }
 
@@ -144,7 +144,7 @@ func (c *SetTags) Bound(int64, Limits) {}
 func (c *SetTags) subject() string { return c.Resource.Stream }
 
 func (c *SetTags) fields(f *codec) {
-	c.Resource.fields(f)
+	f.resource(&c.Resource)
 	f.tags(&c.Set)
 	f.strings(&c.Remove)
 }
@@ -184,7 +184,7 @@ func (c *DeregisterConsumer) Bound(dueMs int64, _ Limits) { c.DueMs = dueMs }
 func (c *DeregisterConsumer) subject() string { return c.Resource.Stream }
 
 func (c *DeregisterConsumer) fields(f *codec) {
-	c.Resource.fields(f)
+	f.resource(&c.Resource)
 	f.time(&c.DueMs)
 }
 

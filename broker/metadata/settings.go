@@ -39,12 +39,6 @@ const (
 	AllShardMetrics ShardMetrics = 1<<iota - 1
 )
 
-// Tag is a label of a stream or consumer.
-type Tag struct {
-	Key   string `json:"Key"`
-	Value string `json:"Value"`
-}
-
 // MaxTags is how many tags a resource has at most.
 const MaxTags = 50
 
@@ -180,7 +174,7 @@ func (m *Machine) setMode(c *SetMode) *stream.Error {
 	case c.WarmMiBps > MaxWarmMiBps:
 		return errTooWarm(c.WarmMiBps)
 	case c.Mode != OnDemand && set.Queues > 0:
-		return m.cfg.Account.hasQueues(old)
+		return errHasQueues(m.cfg.Account, old)
 	case c.Mode != OnDemand && set.ScatterKeys:
 		return m.reject(c.Name).ScatterNeedsOnDemand()
 	}

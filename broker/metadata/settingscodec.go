@@ -44,7 +44,7 @@ func (f *codec) metrics(v *ShardMetrics) {
 	f.require(*v&^AllShardMetrics == 0)
 }
 
-func (r *Resource) fields(f *codec) {
+func (f *codec) resource(r *Resource) {
 	f.string(&r.Stream)
 	f.string(&r.Consumer)
 	f.time(&r.CreatedSec)
@@ -59,7 +59,7 @@ func decodeSettings(id stream.StreamID, b []byte) (*Settings, error) {
 	return s, decode(b, fmt.Sprintf("metadata settings row of stream incarnation %d", id), s.fields)
 }
 
-func (c *Consumer) fields(f *codec) {
+func (f *codec) consumer(c *Consumer) {
 	f.time(&c.CreatedSec)
 	f.time(&c.ReadyMs)
 	f.time(&c.GoneMs)
@@ -67,11 +67,11 @@ func (c *Consumer) fields(f *codec) {
 	f.string(&c.Policy)
 }
 
-func (c *Consumer) encode() []byte { return encode(c.fields) }
+func encodeConsumer(c *Consumer) []byte { return encode(func(f *codec) { f.consumer(c) }) }
 
 func decodeConsumer(name string, b []byte) (*Consumer, error) {
 	c := &Consumer{Name: name}
-	return c, decode(b, fmt.Sprintf("metadata row of consumer %q", name), c.fields)
+	return c, decode(b, fmt.Sprintf("metadata row of consumer %q", name), func(f *codec) { f.consumer(c) })
 }
 
 func (m *Machine) restoreSettings(r storage.Reader) error {

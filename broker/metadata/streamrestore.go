@@ -37,7 +37,7 @@ func (c *BeginRestore) fields(f *codec) {
 	f.time(&c.MinCreatedSec)
 	list(f, &c.Consumers, 6, func(consumer *Consumer) {
 		f.string(&consumer.Name)
-		consumer.fields(f)
+		f.consumer(consumer)
 	})
 	c.Limits.fields(f)
 	c.Settings.fields(f)
@@ -69,7 +69,7 @@ func (m *Machine) beginRestore(c *BeginRestore) *stream.Error {
 	}
 	for _, consumer := range c.Consumers {
 		s.consumers = append(s.consumers, &consumer)
-		m.batch.Set(key.MetaConsumer(s.ID, consumer.Name), consumer.encode())
+		m.batch.Set(key.MetaConsumer(s.ID, consumer.Name), encodeConsumer(&consumer))
 	}
 	s.settings.LastCoordinator = m.lastCoordinator() // the original's may not exist in this cluster
 	m.sys.nextStream++
