@@ -85,17 +85,7 @@ func (b *Broker) Route(ctx context.Context, name string) (shards []*metadata.Sha
 	if !ok {
 		return nil, nil
 	}
-	byGroup := map[uint32]string{}
-	leaders = make([]string, len(s.OpenShards()))
-	for i, sh := range s.OpenShards() {
-		node, asked := byGroup[sh.Group]
-		if !asked {
-			node = b.cluster.Leader(ctx, sh.Group)
-			byGroup[sh.Group] = node
-		}
-		leaders[i] = node
-	}
-	return s.OpenShards(), leaders
+	return s.OpenShards(), b.groups.LeadersOf(ctx, s.OpenShards())
 }
 
 // SealPage returns a signed pagination token of the given kind, valid for five minutes.

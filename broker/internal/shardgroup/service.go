@@ -6,6 +6,7 @@ package shardgroup
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/coalesce"
@@ -58,6 +59,8 @@ type Service struct {
 	account metadata.Account
 	log     *slog.Logger
 	offload *offload.Node
+
+	leaderAsked sync.Map // by group, the Cluster.Elapsed at which LeadersOf last asked
 }
 
 var (
