@@ -37,10 +37,10 @@ RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' 
 	xargs -n1 dirname | sort -u | sed 's,^,./,')
 
 # Tests that run the binary use this one and do not build their own.
-faults cluster tier delivery sql-kills queue-kills trigger-kills query-kills bench-query delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
+faults cluster growth bench-growth tier delivery sql-kills queue-kills trigger-kills query-kills bench-query delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
 
 .PHONY: build run demo test test-integration test-all test-changed test-parts test-full test-real test-release test-drift race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster tier delivery sql-kills delivery-java torture ci tools clean planted \
-	bench-sql bench-queue queue-kills trigger-kills query-kills bench-query image-duckdb image dist test-package test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
+	growth bench-growth bench-sql bench-queue queue-kills trigger-kills query-kills bench-query image-duckdb image dist test-package test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
 
 build: ## the one binary, as it ships
 	CGO_ENABLED=0 $(GO) build $(SHIPPED) -ldflags "$(LDFLAGS)" -o bin/runnel ./cmd/runnel
@@ -151,6 +151,10 @@ faults: build ## kill -9, power cuts, flipped bits, full disks
 cluster: build ## processes in network namespaces: kill -9, partitions, hung and lost disks
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/cluster/...
 
+growth: build ## three nodes grow to six and shrink again under load; fetches boto3 and the Kinesis Client Library
+	test/clients/install.sh kcl3
+	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v $(ISOLATED) ./test/growth
+
 delivery: build ## delivery while nodes are killed; RUNNEL_DELIVERY_KILLS=200 for more kills
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/delivery
 
@@ -215,6 +219,9 @@ bench-queue: build ## queues beside a JetStream work queue, and their latency at
 bench-sql: build ## streaming SQL beside embedded Flink
 	test/real/flink/install.sh
 	$(GO) test -tags grpcnotrace,real -run '^$$' -bench Flink ./service/sqlsvc/internal/compare
+
+bench-growth: build ## puts on six nodes and on three, balance with skewed keys, and the delay of a move
+	$(GO) test -tags grpcnotrace,faults -run '^$$' -bench Balancing -benchtime 1x -count 3 -timeout 30m ./test/growth
 
 bench-query: build ## queries beside DuckDB alone, and puts beside queries
 	$(GO) test -tags grpcnotrace,faults -run '^$$' -bench . -benchtime 1x ./test/query

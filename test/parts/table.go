@@ -152,6 +152,11 @@ var parts = []part{
 		packages: []string{"test/services"}, server: everyService,
 	},
 	{
+		name: "growth", about: "three nodes grow to six and shrink again, with boto3, the Kinesis Client Library and services attached",
+		command: ".ci/unskipped make -o build growth", packages: []string{"test/growth"},
+		server: []string{"delivery", "queue", "sql", "table", "metric"}, files: clientFiles("kcl"),
+	},
+	{
 		name: "releases", about: "compatibility with every release, and an upgrade to the next format",
 		command:  `RUNNEL_FULL=1 GOFLAGS="$GOFLAGS -skip=TestWriteFixture" .ci/unskipped make -o build test-release`,
 		packages: []string{"test/release"}, server: everyService, files: []string{"proto"},

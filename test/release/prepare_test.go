@@ -51,12 +51,18 @@ func (r release) program(t testing.TB) processes.Program {
 // reader returns ./clientread, built with the release's client.
 func (r release) reader(t testing.TB) processes.Program {
 	t.Helper()
-	file, err := filepath.Abs("clientread/main.go")
+	return r.clientProgram(t, "clientread")
+}
+
+// clientProgram returns the command in a subdirectory, built with the release's client.
+func (r release) clientProgram(t testing.TB, name string) processes.Program {
+	t.Helper()
+	file, err := filepath.Abs(filepath.Join(name, "main.go"))
 	check(t, err)
 	text, err := os.ReadFile(file)
 	check(t, err)
 	source := r.source(t)
-	return processes.Program{Binary: r.cached(t, fmt.Sprintf("clientread-%08x", crc32.ChecksumIEEE(text)), func(path string) error {
+	return processes.Program{Binary: r.cached(t, fmt.Sprintf("%s-%08x", name, crc32.ChecksumIEEE(text)), func(path string) error {
 		_, err := runGo(source, "build", "-o", path, file)
 		return err
 	})}

@@ -21,6 +21,8 @@ import (
 var (
 	rateDuration = flag.Duration("rates.duration", 5*time.Second, "how long BenchmarkRates runs each workload")
 	rateRounds   = flag.Int("rates.rounds", 3, "how often BenchmarkRates measures each binary")
+	rateBaseline = flag.String("rates.baseline", "", "absolute path of a binary that BenchmarkRates measures instead of the last release")
+	rateNodes    = flag.Int("rates.nodes", 0, "1 or 3 makes BenchmarkRates measure only that many nodes")
 )
 
 // workloads are arguments of "runnel bench", with records of 1 KiB in 8 shards.
@@ -41,14 +43,23 @@ func BenchmarkRates(b *testing.B) {
 	if *rateRounds < 1 {
 		b.Fatalf("-rates.rounds must be at least 1, got %d", *rateRounds)
 	}
+	sizes := []int{1, 3}
+	if slices.Contains(sizes, *rateNodes) {
+		sizes = []int{*rateNodes}
+	} else if *rateNodes != 0 {
+		b.Fatalf("-rates.nodes must be 1 or 3, got %d", *rateNodes)
+	}
 	// $RUNNEL_BINARY is ignored, because it may have been linked with other flags.
 	current := processes.Program{Binary: filepath.Join(b.TempDir(), "runnel")}
 	check(b, build(root, current.Binary))
-	binaries := [2]processes.Program{lastRelease.program(b), current}
+	binaries := [2]processes.Program{{Binary: *rateBaseline}, current}
+	if *rateBaseline == "" {
+		binaries[0] = lastRelease.program(b)
+	}
 	for b.Loop() {
 		table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(table, "\nnodes\tmedian records/s\treleased\tcurrent\tratio\tratio in each round")
-		for _, nodes := range []int{1, 3} {
+		fmt.Fprintln(table, "\nnodes\tmedian records/s\tbaseline\tcurrent\tratio\tratio in each round")
+		for _, nodes := range sizes {
 			rates := make([][2][]float64, len(workloads)) // by workload, binary and round
 			for round := range *rateRounds {
 				for _, which := range []int{round % 2, 1 - round%2} {

@@ -29,6 +29,19 @@ func StartCluster(t testing.TB, p Program, size int, flags ...string) Cluster {
 	return c
 }
 
+// Grow starts further nodes with the first node's program and the given flags. It waits until they have
+// joined and are ready, and returns the larger cluster.
+func (c Cluster) Grow(count int, flags ...string) Cluster {
+	first := c[0]
+	first.t.Helper()
+	var added Cluster
+	for range count {
+		added = append(added, NewNode(first.t, first.Program, slices.Concat([]string{"server", "--join", first.Peer}, flags)...))
+	}
+	added.Start()
+	return slices.Concat(c, added)
+}
+
 // Start launches all nodes and then waits until they are ready, which needs a quorum.
 func (c Cluster) Start() {
 	c[0].t.Helper()

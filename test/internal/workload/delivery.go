@@ -29,9 +29,9 @@ type Delivery struct {
 
 // StartDelivery creates a stream and a delivery stream of that name, and starts the load. buckets is
 // the nodes' --delivery-to.
-func StartDelivery(t testing.TB, nodes processes.Cluster, name, buckets string) *Delivery {
+func StartDelivery(t testing.TB, nodes processes.Cluster, name, buckets string, opts ...client.Option) *Delivery {
 	t.Helper()
-	c := Connect(t, nodes.Endpoint())
+	c := Connect(t, nodes.Endpoint(), opts...)
 	CreateStream(t, c, name, client.StreamSpec{Shards: 3})
 	// Without a buffer interval, an object is nearly always on its way when a node is killed.
 	Create(t, "the delivery stream", func() error {

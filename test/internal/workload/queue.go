@@ -29,10 +29,10 @@ type Queue struct {
 
 // StartQueue creates a queue with dead letters, and starts one producer for every four consumers.
 // AwaitProgress waits for progress acknowledgements.
-func StartQueue(t testing.TB, nodes processes.Cluster, consumers, progress int) *Queue {
+func StartQueue(t testing.TB, nodes processes.Cluster, consumers, progress int, opts ...client.Option) *Queue {
 	t.Helper()
 	const maxReceives = 3
-	c := queueClient{Connect(t, nodes.Endpoint(), NoRetries())} // A retried put could be stored twice.
+	c := queueClient{Connect(t, nodes.Endpoint(), append(opts, NoRetries())...)} // A retried put could be stored twice.
 	CreateStream(t, c.Client, QueueName, client.StreamSpec{Mode: client.OnDemand})
 	testenv.EventuallyNoError(t, "the queue exists", func() error {
 		_, created := c.Queues().CreateQueue(t.Context(), &runnelv1.CreateQueueRequest{

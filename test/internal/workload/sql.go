@@ -53,9 +53,9 @@ type SQL struct {
 }
 
 // StartSQL starts the application and its producers. buckets is the nodes' --delivery-to.
-func StartSQL(t testing.TB, nodes processes.Cluster, buckets string, producers int) *SQL {
+func StartSQL(t testing.TB, nodes processes.Cluster, buckets string, producers int, opts ...client.Option) *SQL {
 	t.Helper()
-	c := Connect(t, nodes.Endpoint())
+	c := Connect(t, nodes.Endpoint(), opts...)
 	for name, shards := range map[string]int{"in": 3, "live": 1, "sharded": 2, "replay": 1} {
 		CreateStream(t, c, name, client.StreamSpec{Shards: shards})
 	}

@@ -20,13 +20,14 @@ type Stream struct {
 	clients *clients
 	nodes   []*client.Client // each stays with one node
 	shards  []client.ShardInfo
-	acked   []atomic.Int64 // calls, by shard
+	acked   []atomic.Int64        // calls, by shard
+	failure atomic.Pointer[error] // of the latest put that failed
 }
 
 // StartStream creates a stream and starts its load.
-func StartStream(t testing.TB, nodes processes.Cluster, name string, shards int) *Stream {
+func StartStream(t testing.TB, nodes processes.Cluster, name string, shards int, opts ...client.Option) *Stream {
 	t.Helper()
-	admin, writer := Connect(t, nodes.Endpoint()), Connect(t, nodes.Endpoint(), NoRetries())
+	admin, writer := Connect(t, nodes.Endpoint(), opts...), Connect(t, nodes.Endpoint(), append(opts, NoRetries())...)
 	CreateStream(t, admin, name, client.StreamSpec{Shards: shards})
 	s := &Stream{Ledger: NewLedger(name, testenv.Rand(t)), acked: make([]atomic.Int64, shards)}
 	var err error
@@ -34,13 +35,15 @@ func StartStream(t testing.TB, nodes processes.Cluster, name string, shards int)
 		t.Fatal(err)
 	}
 	for _, n := range nodes {
-		s.nodes = append(s.nodes, Connect(t, n.GRPC, client.WithGivenNodes()))
+		s.nodes = append(s.nodes, Connect(t, n.GRPC, append(opts, client.WithGivenNodes())...))
 	}
 	s.clients = newClients(t)
 	for i, shard := range s.shards {
 		s.clients.repeat(func(ctx context.Context) time.Duration {
-			if s.Put(ctx, writer, shard.ID, shard) == nil {
+			if err := s.Put(ctx, writer, shard.ID, shard); err == nil {
 				s.acked[i].Add(1)
+			} else if ctx.Err() == nil {
+				s.failure.Store(new(fmt.Errorf("a put to %s failed at %s: %w", shard.ID, time.Now().Format(time.StampMilli), err)))
 			}
 			return time.Duration(s.Random.IntN(100)) * time.Millisecond
 		})
@@ -68,6 +71,14 @@ func (s *Stream) AwaitProgress(ctx context.Context) error {
 		}
 		return err
 	})
+}
+
+// TakeFailure returns an error if a put has failed since the last call. Puts are not retried.
+func (s *Stream) TakeFailure() error {
+	if err := s.failure.Swap(nil); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // Drain implements Workload.
