@@ -179,7 +179,7 @@ func (b *Broker) cleanupLoop(ctx context.Context) {
 			return
 		}
 		b.throttle.Sweep()
-		if err := b.control.DropExpiredShards(ctx); err != nil && ctx.Err() == nil {
+		if err := b.control.DropExpiredShards(ctx, b.caps.HorizonMs); err != nil && ctx.Err() == nil {
 			b.log.Warn("cannot drop expired shards; will retry", "error", err)
 		}
 		if err := b.coordinator.DropOrphans(ctx); err != nil && ctx.Err() == nil {

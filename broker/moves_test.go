@@ -223,6 +223,40 @@ func TestMoveSurvivesACrashAtEveryStep(t *testing.T) {
 	}
 }
 
+func TestStalledMoveHoldsUpNothingElse(t *testing.T) {
+	t.Parallel()
+	var stalled atomic.Bool
+	stallOne := Config{fault: func(point string) error {
+		if point == string(fault.MoveFenced) && !stalled.Swap(true) {
+			time.Sleep(5 * time.Second)
+		}
+		return nil
+	}}
+	withMovingShard(t, stallOne, func(t *testing.T, m *moving) {
+		s, _ := m.meta.StreamByID(m.create("two", 2).ID) // in groups 2 and 3
+		var mover sync.WaitGroup
+		defer mover.Wait()
+		mover.Go(func() { m.must(m.MoveShards(testContext(t), s.ID, []spans.Move{{To: 1}, {Shard: 1, To: 1}})) })
+		time.Sleep(time.Second)
+		stored, begun := 0, time.Now()
+		for _, sh := range s.Shards() {
+			res, err := m.Local().Put(testContext(t), "two", []PutRecord{{PartitionKey: "key", ExplicitHashKey: &sh.Range.Start}})
+			if m.must(err); res[0].Err == nil {
+				stored++
+				continue
+			}
+			// The target knows nothing of the shard's records yet, so it must not vouch for their times.
+			p, err := m.Progress(testContext(t), ProgressRequest{Group: 1, Places: []Place{{Shard: sh.ID, Next: 1}}})
+			if m.must(err); len(p.Readable) == 0 {
+				t.Error("the target's watermark covers a shard that it has only prepared")
+			}
+		}
+		if stored != 1 || time.Since(begun) > 200*time.Millisecond {
+			t.Errorf("%d forwarded puts were stored after %v, want one, and the other returned soon", stored, time.Since(begun))
+		}
+	})
+}
+
 func TestLateStepsOfAMoveChangeNothing(t *testing.T) {
 	t.Parallel()
 	withMovingShard(t, Config{}, func(t *testing.T, m *moving) {
@@ -289,6 +323,10 @@ func expireSpansWithACrash(t *testing.T, at fault.Point) {
 			p, err := m.ReadUnread(testContext(t), Place{Shard: m.id, Next: 1}, 0, 0, 1<<20)
 			if m.must(err); !p.Expired.Certain {
 				t.Errorf("the expired records are not reported: %+v", p)
+			}
+			p, err = m.ReadUnread(testContext(t), Place{Shard: m.id, Next: 1}, 0, slept.Now().Add(-30*time.Hour).UnixMilli(), 1<<20)
+			if m.must(err); p.Expired.Next != 0 {
+				t.Errorf("records from before the reader's start are reported: %+v", p.Expired)
 			}
 		}
 		if !halted.Load() {

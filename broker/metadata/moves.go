@@ -14,7 +14,7 @@ type BeginMove struct {
 	Moves  []spans.Move
 }
 
-// FinishMove ends an OpMove with the new history of each moving shard, in the order of their indexes.
+// FinishMove records the new histories of some moving shards. The OpMove ends with the last of them.
 type FinishMove struct {
 	Stream stream.StreamID
 	Shards []ShardHistory
@@ -74,6 +74,9 @@ func (m *Machine) beginMove(c *BeginMove) *stream.Error {
 	if _, err := m.active(old.Name); err != nil {
 		return err
 	}
+	if len(c.Moves) == 0 {
+		return nil
+	}
 	s, places := old.clone(), []int(nil)
 	for _, move := range c.Moves {
 		if err := m.checkGroups(move.To); err != nil {
@@ -112,10 +115,9 @@ func (m *Machine) finishMove(c *FinishMove) *stream.Error {
 		}
 		sh.Group, sh.History, sh.MovingTo = h.Head, h.Without(sh.History.Dropped()), 0
 	}
-	if slices.ContainsFunc(s.shards, func(sh *Shard) bool { return sh.MovingTo != 0 }) {
-		return errStale("the end of a move", c.Stream)
+	if !slices.ContainsFunc(s.shards, func(sh *Shard) bool { return sh.MovingTo != 0 }) {
+		s.Op = nil
 	}
-	s.Op = nil
 	s.remap()
 	m.put(old, s, places...)
 	return nil

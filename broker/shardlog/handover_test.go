@@ -17,7 +17,7 @@ func sampleHistory() *spans.History {
 	return &spans.History{Moves: 3, Head: 1, Spans: []spans.Span{{Group: 4, Last: 9, LastMs: 8}}, DroppedLast: 5, Former: []uint32{4}}
 }
 
-const sampleHistoryHex = "030105" + "01040908" + "0104"
+const sampleHistoryHex = "03010500" + "01040908" + "0104"
 
 func moveSamples() []sample {
 	h := handover.Shard{

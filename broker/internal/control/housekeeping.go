@@ -14,8 +14,9 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// DropExpiredShards drops the expired shards and spans of streams that are not being changed.
-func (svc *Service) DropExpiredShards(ctx context.Context) error {
+// DropExpiredShards drops the expired shards and spans of streams that are not being changed. cappedMs
+// is Stream.HorizonMs with the early expiry of storage caps.
+func (svc *Service) DropExpiredShards(ctx context.Context, cappedMs func(*metadata.Stream, int64) int64) error {
 	if !svc.cluster.LeadsMetadata() || svc.meta.Frozen(svc.cluster.MetadataTimeMs()) {
 		return nil
 	}
@@ -43,7 +44,7 @@ func (svc *Service) DropExpiredShards(ctx context.Context) error {
 	}
 	var errs []error
 	for _, s := range moved {
-		errs = append(errs, svc.dropSpans(ctx, s, s.HorizonMs(now)))
+		errs = append(errs, svc.dropSpans(ctx, s, cappedMs(s, now)))
 	}
 	return errors.Join(errs...)
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
@@ -87,11 +89,31 @@ func (svc *Service) moveRound(ctx context.Context, s *metadata.Stream) error {
 	if err := svc.fault(fault.MoveBegun); err != nil {
 		return err
 	}
-	var moving, targets []*metadata.Shard
+	routes := map[[2]uint32][]*metadata.Shard{}
 	for _, sh := range s.Shards() {
-		if sh.MovingTo != 0 {
-			moving, targets = append(moving, sh), append(targets, inGroup(sh, sh.MovingTo))
+		if route := [2]uint32{sh.Group, sh.MovingTo}; sh.MovingTo != 0 {
+			routes[route] = append(routes[route], sh)
 		}
+	}
+	var all errgroup.Group
+	count := 0
+	for _, moving := range routes {
+		count += len(moving)
+		all.Go(func() error { return svc.moveTogether(ctx, s, moving) })
+	}
+	if err := all.Wait(); err != nil {
+		return err
+	}
+	svc.log.Info("moved shards", "stream", s.Name, "shards", count)
+	return nil
+}
+
+// moveTogether moves shards that have the same source and target, and records that at once, so that
+// their puts wait for no third group.
+func (svc *Service) moveTogether(ctx context.Context, s *metadata.Stream, moving []*metadata.Shard) error {
+	targets := make([]*metadata.Shard, len(moving))
+	for i, sh := range moving {
+		targets[i] = inGroup(sh, sh.MovingTo)
 	}
 	if err := svc.prepare(ctx, s, targets); err != nil {
 		return err
@@ -103,11 +125,7 @@ func (svc *Service) moveRound(ctx context.Context, s *metadata.Stream) error {
 	if err != nil {
 		return err
 	}
-	if err := svc.commit(ctx, fault.MoveRecorded, &metadata.FinishMove{Stream: s.ID, Shards: histories}); err != nil {
-		return err
-	}
-	svc.log.Info("moved shards", "stream", s.Name, "shards", len(histories))
-	return nil
+	return svc.commit(ctx, fault.MoveRecorded, &metadata.FinishMove{Stream: s.ID, Shards: histories})
 }
 
 // inGroup returns a copy of a shard for which each sends its command to another group.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/domain/spans"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -19,9 +20,13 @@ func findExpired(ctx context.Context, g *shardgroup.Group, st shardlog.ShardStat
 	if len(p.Blocks) > 0 {
 		next = p.Blocks[0].First
 	}
+	// A span ends with a record, so passing its end without records is a certain loss.
+	passed := func(s spans.Span) bool {
+		return max(req.From, 1) <= s.Last && s.Last < next && s.LastMs >= req.UnreadSinceMs
+	}
 	switch {
 	case next <= req.From:
-	case max(req.From, 1) <= in.dropped, in.earlier && next > in.Last: // a span ends with a record
+	case passed(in.dropped), passed(in.Span):
 		p.Expired = stream.ExpiredRange{From: req.From, Next: next, Certain: true}
 	case max(req.UnreadSinceMs, st.OpenedMs-inFlightMs) < st.HorizonMs(nowMs):
 		p.Expired, err = g.Machine.ExpiredBetween(ctx, st.ID, req.From, next)

@@ -270,7 +270,7 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 	if err != nil {
 		return Part{}, err
 	}
-	blocks, next, err := g.Machine.ReadContext(ctx, r.Shard.ID, max(req.From, in.dropped+1), st.HorizonMs(knownMs), req.MaxRecords, req.MaxBytes)
+	blocks, next, err := g.Machine.ReadContext(ctx, r.Shard.ID, max(req.From, in.dropped.Last+1), st.HorizonMs(knownMs), req.MaxRecords, req.MaxBytes)
 	if blocks, next = in.cut(blocks, next); err == nil && !in.earlier && next > st.LastPosition+1 {
 		err = checkUnmoved(g, &st)
 	}

@@ -16,8 +16,8 @@ import (
 // piece is the part of a shard in which one read takes place: an earlier span, or the head.
 type piece struct {
 	spans.Span
-	earlier bool            // otherwise Span is zero
-	dropped stream.Position // the records up to here have expired
+	earlier bool       // otherwise Span is zero
+	dropped spans.Span // the newest that has expired, without its group
 }
 
 // pieceAt returns the piece that has a position, or an error unless this replica can serve it. st is the
@@ -35,7 +35,7 @@ func pieceAt(r shardgroup.ShardRef, group uint32, st *shardlog.ShardState, from 
 	}
 	span, earlier := h.At(from)
 	if earlier && span.Group == group && st.Total().LastPosition >= span.Last || !earlier && h.Head == group && !behind {
-		return piece{span, earlier, h.DroppedLast}, nil
+		return piece{span, earlier, spans.Span{Last: h.DroppedLast, LastMs: h.DroppedMs}}, nil
 	}
 	return piece{}, shardlog.Moving(st.ID)
 }

@@ -200,7 +200,7 @@ func readablePlaces(g *shardgroup.Group, places []Place) (named []int) {
 	nowMs := g.Coalescer.ExpiryMs()
 	for i, p := range places {
 		st, ok := g.Machine.Shard(p.Shard)
-		over := !ok || st.Phase == shardlog.Closed || st.Phase == shardlog.Deleting || st.Phase == shardlog.Moved
+		over := !ok || st.Phase != shardlog.Open // even a prepared shard may have records in another group
 		total := st.Total()
 		if damaged || over || total.LastPosition >= max(p.Next, 1) && total.LastArrivalMs >= st.HorizonMs(nowMs) {
 			named = append(named, i)

@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/precompressed"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
@@ -152,6 +153,7 @@ type put struct {
 	codec         frames.Codec
 	precompressed []precompressed.Records
 
+	attempts  int  // before the current one
 	scattered bool // records go to any shard
 	unsealed  bool // records were rejected because the encryption changed
 
@@ -248,7 +250,7 @@ func (p *put) run(ctx context.Context, s *metadata.Stream) {
 			p.awaiting = 0
 		}
 	}()
-	for first := true; ; first = false {
+	for p.attempts = 0; ; p.attempts++ {
 		p.moved, p.again, p.unsealed = p.moved[:0], p.again[:0], false
 		switch {
 		case p.once != nil && !planted.On(planted.OnceRerouted):
@@ -260,7 +262,7 @@ func (p *put) run(ctx context.Context, s *metadata.Stream) {
 			p.route(s)
 		}
 		p.findLeaders(ctx)
-		p.charge(s, !first)
+		p.charge(s, p.attempts > 0)
 		p.send(ctx, s)
 		if len(p.moved) == 0 && len(p.again) == 0 {
 			return
@@ -426,6 +428,11 @@ func (p *put) charge(s *metadata.Stream, paid bool) {
 		sh := p.onceTo
 		if sh == nil {
 			sh, _ = s.Shard(batch.id.Index)
+		}
+		if sh.MovingTo != 0 {
+			if st, _ := batch.group.Machine.Shard(sh.ID); st.Phase == shardlog.Moved {
+				continue // the node that forwarded it will send it again
+			}
 		}
 		n := p.svc.throttle.ChargeWrite(now, sh, batch.group, p.records, batch.which, p.once != nil)
 		if n < len(batch.which) && !p.isRepeated(batch) {

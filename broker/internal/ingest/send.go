@@ -233,6 +233,10 @@ func (p *put) take(s *metadata.Stream, g *groupSend) {
 	g.results, g.err = nil, nil
 }
 
+// forwardedMoveAttempts lets a forwarded put wait here for an ordinary move, so that it is not sent again
+// and again. It must not wait for a stalled one, because it holds write memory on the node that sent it.
+const forwardedMoveAttempts = 8
+
 func (p *put) takeSpan(s *metadata.Stream, batch *shardBatch, which []int32, span coalesce.Span) {
 	switch {
 	case span.Err == nil:
@@ -249,7 +253,7 @@ func (p *put) takeSpan(s *metadata.Stream, batch *shardBatch, which []int32, spa
 		p.fail(which, span.Err)
 		p.again = append(p.again, which...)
 		p.unsealed = true
-	case errors.Is(span.Err, shardlog.ErrMoved): // waits here even if forwarded, so that it is not sent again and again
+	case errors.Is(span.Err, shardlog.ErrMoved) && (p.semaphore != p.svc.forwarded || p.attempts < forwardedMoveAttempts):
 		p.fail(which, span.Err)
 		p.again = append(p.again, which...)
 	case stream.CodeOf(span.Err) == stream.CodeNotFound:

@@ -46,25 +46,10 @@ func New(groups *shardgroup.Service, pass func(fault.Point) error) *Mover {
 // finished the move, or the cluster was recovered.
 var errDisagree = errors.New("the group and the metadata disagree on the shard's moves")
 
-// Move hands shards, which their targets have prepared, to their MovingTo. It returns their new
+// Move hands shards of one group to their common MovingTo, which has prepared them. It returns their new
 // histories in the same order. From the fence until the caller has recorded those, the shards' puts wait.
 func (m *Mover) Move(ctx context.Context, shards []*metadata.Shard, specOf func(*metadata.Shard) shardlog.ShardSpec) ([]metadata.ShardHistory, error) {
-	var mu sync.Mutex
-	moved := map[stream.ShardID]*spans.History{}
-	sources := map[uint32][]handover.Departure{}
-	for _, sh := range shards {
-		if sh.MovingTo != sh.Group {
-			d := handover.Departure{ID: sh.ID, To: sh.MovingTo, Moves: sh.History.Count(), DroppedLast: sh.History.Dropped()}
-			sources[sh.Group] = append(sources[sh.Group], d)
-		}
-	}
-	err := inParallel(sources, func(source uint32, leaving []handover.Departure) error {
-		return m.moveFrom(ctx, source, leaving, func(s shardlog.ShardState) {
-			mu.Lock()
-			defer mu.Unlock()
-			moved[s.ID] = s.History()
-		})
-	})
+	moved, err := m.handOver(ctx, shards)
 	if err != nil {
 		return nil, err
 	}
@@ -80,40 +65,46 @@ func (m *Mover) Move(ctx context.Context, shards []*metadata.Shard, specOf func(
 	return histories, m.fault(fault.MoveAdopted)
 }
 
-// moveFrom moves the shards of one group. It calls adopted for each, unless a group disagrees about it.
-func (m *Mover) moveFrom(ctx context.Context, source uint32, leaving []handover.Departure, adopted func(shardlog.ShardState)) error {
-	a, err := m.groups.Do(ctx, source, shardlog.FenceShards{Shards: leaving}, false)
+// handOver returns the histories of the shards that the target has adopted. The others need a repair.
+func (m *Mover) handOver(ctx context.Context, shards []*metadata.Shard) (map[stream.ShardID]*spans.History, error) {
+	source, target, moved := shards[0].Group, shards[0].MovingTo, map[stream.ShardID]*spans.History{}
+	if source == target {
+		return moved, nil
+	}
+	var fence shardlog.FenceShards
+	for _, sh := range shards {
+		fence.Shards = append(fence.Shards, handover.Departure{ID: sh.ID, To: target, Moves: sh.History.Count(), DroppedLast: sh.History.Dropped()})
+	}
+	a, err := m.groups.Do(ctx, source, fence, false)
 	if err != nil {
-		return err
+		return nil, fmt.Errorf("group %d: %w", source, err)
 	}
 	if err := m.fault(fault.MoveFenced); err != nil {
-		return err
+		return nil, err
 	}
-	targets := map[uint32][]version{}
-	for i, d := range leaving {
-		if h := a.Shards[i].State.History(); h.Count() == d.Moves+1 && h.Head == d.To {
-			targets[d.To] = append(targets[d.To], version{d.ID, h.Moves})
+	var left []version
+	for i, d := range fence.Shards {
+		if h := a.Shards[i].State.History(); h.Count() == d.Moves+1 && h.Head == target {
+			left = append(left, version{d.ID, h.Moves})
 		}
 	}
-	return inParallel(targets, func(target uint32, left []version) error {
-		for len(left) > 0 {
-			some, err := m.handovers(ctx, source, left)
-			if err != nil {
-				return err
-			}
-			a, err := m.groups.Do(ctx, target, shardlog.AdoptShards{Shards: some}, false)
-			if err != nil {
-				return err
-			}
-			for i, s := range a.Shards {
-				if s.State.Phase == shardlog.Open && s.State.History().Count() == left[i].Moves {
-					adopted(s.State)
-				}
-			}
-			left = left[len(some):]
+	for len(left) > 0 {
+		some, err := m.handovers(ctx, source, left)
+		if err != nil {
+			return nil, fmt.Errorf("group %d: %w", source, err)
 		}
-		return nil
-	})
+		a, err := m.groups.Do(ctx, target, shardlog.AdoptShards{Shards: some}, false)
+		if err != nil {
+			return nil, fmt.Errorf("group %d: %w", target, err)
+		}
+		for i, s := range a.Shards {
+			if h := s.State.History(); s.State.Phase == shardlog.Open && h.Count() == left[i].Moves {
+				moved[s.State.ID] = h
+			}
+		}
+		left = left[len(some):]
+	}
+	return moved, nil
 }
 
 // inParallel calls f for each group. A failure does not cancel the other calls.

@@ -113,11 +113,18 @@ func (m *Mover) newestHandover(ctx context.Context, states map[uint32]shardlog.S
 
 // merge returns a history that is newer than all that are known, and has the spans of all of them.
 func merge(sh *metadata.Shard, states map[uint32]shardlog.ShardState) *spans.History {
-	h := &spans.History{Moves: sh.History.Count(), DroppedLast: sh.History.Dropped(), Former: sh.AllGroups()}
-	all := slices.Clone(sh.History.Earlier())
+	h := &spans.History{Former: sh.AllGroups()}
+	var all []spans.Span
+	include := func(known *spans.History) {
+		if known != nil {
+			h.Moves, all = max(h.Moves, known.Moves), append(all, known.Spans...)
+			h.DroppedLast, h.DroppedMs = max(h.DroppedLast, known.DroppedLast), max(h.DroppedMs, known.DroppedMs)
+		}
+	}
+	include(sh.History)
 	for group, st := range states {
-		h.Moves, h.DroppedLast = max(h.Moves, st.History().Count()), max(h.DroppedLast, st.History().Dropped())
-		all = append(append(all, st.History().Earlier()...), spans.Span{Group: group, Last: st.LastPosition, LastMs: st.LastArrivalMs})
+		include(st.History())
+		all = append(all, spans.Span{Group: group, Last: st.LastPosition, LastMs: st.LastArrivalMs})
 	}
 	// A group that the metadata has not heard of was lost with its records.
 	all = slices.DeleteFunc(all, func(s spans.Span) bool { return states[s.Group].Phase == 0 })

@@ -37,8 +37,9 @@ type History struct {
 	Head uint32 `json:"Head"`
 	// Spans lists the oldest first. A stay without records makes none.
 	Spans []Span `json:"Spans"`
-	// DroppedLast is the Last of the newest span that has expired and is no longer listed, or 0.
+	// DroppedLast and DroppedMs are the Last and LastMs of the newest span that has expired, or 0.
 	DroppedLast stream.Position `json:"DroppedLast"`
+	DroppedMs   int64           `json:"DroppedMs,omitempty"`
 	// Former lists, in ascending order, the groups that the shard has ever left. Each keeps a row for it.
 	Former []uint32 `json:"Former"`
 }
@@ -115,7 +116,7 @@ func (h *History) After(left Span, to uint32) *History {
 func (h *History) Without(last stream.Position) *History {
 	for len(h.Earlier()) > 0 && h.Spans[0].Last <= last {
 		next := *h
-		next.DroppedLast, next.Spans = h.Spans[0].Last, append([]Span(nil), h.Spans[1:]...)
+		next.DroppedLast, next.DroppedMs, next.Spans = h.Spans[0].Last, h.Spans[0].LastMs, append([]Span(nil), h.Spans[1:]...)
 		h = &next
 	}
 	return h
@@ -123,7 +124,7 @@ func (h *History) Without(last stream.Position) *History {
 
 // Append appends the encoding that docs/format/shardlog.md describes.
 func (h *History) Append(dst []byte) []byte {
-	dst = varint.Append(dst, uint64(h.Moves), uint64(h.Head), uint64(h.DroppedLast), uint64(len(h.Spans)))
+	dst = varint.Append(dst, uint64(h.Moves), uint64(h.Head), uint64(h.DroppedLast), uint64(h.DroppedMs), uint64(len(h.Spans)))
 	for _, s := range h.Spans {
 		dst = varint.Append(dst, uint64(s.Group), uint64(s.Last), uint64(s.LastMs))
 	}
@@ -136,7 +137,7 @@ func (h *History) Append(dst []byte) []byte {
 
 // Read reverses Append. It makes r fail unless the spans are in order.
 func Read(r *varint.Reader) *History {
-	h := &History{Moves: r.Uint32(), Head: r.Uint32(), DroppedLast: stream.Position(r.Uint64())}
+	h := &History{Moves: r.Uint32(), Head: r.Uint32(), DroppedLast: stream.Position(r.Uint64()), DroppedMs: r.Int64()}
 	for range r.Count(3) {
 		s := Span{Group: r.Uint32(), Last: stream.Position(r.Uint64()), LastMs: r.Int64()}
 		r.Require(s.Last > h.Last())
