@@ -35,7 +35,11 @@ func withTrio(t *testing.T, test func(t *testing.T, c trio)) {
 		defer c.Close()
 		register := func(*simcluster.Process, *cluster.Cluster) simcluster.App { return noApp{} }
 		c.must(c.Form(1, simcluster.Config{Size: 3, DataGroups: 1, Register: register}))
-		time.Sleep(10 * time.Second) // the controller spreads the leaders
+		time.Sleep(10 * time.Second)                                   // the controller spreads the leaders
+		if leader, _ := c.roles(1); leader.Cluster().LeadsMetadata() { // tests stop one group's leader and not the other's
+			c.must(leader.Cluster().Raft(raftlog.MetadataGroup).Transfer(t.Context(), ""))
+			time.Sleep(3 * time.Second)
+		}
 		c.create(c.At(0).Broker)
 		time.Sleep(time.Second)
 		test(t, c)

@@ -157,6 +157,11 @@ var parts = []part{
 		server: []string{"delivery", "queue", "sql", "table", "metric"}, files: clientFiles("kcl"),
 	},
 	{
+		name: "scale", about: "30 nodes with 10,000 shards in simulated time; needs 4 GiB of memory",
+		command:  "go test -tags grpcnotrace,faults -count=1 -timeout 30m -v $PACKAGES",
+		packages: []string{"test/scale"},
+	},
+	{
 		name: "releases", about: "compatibility with every release, and an upgrade to the next format",
 		command:  `RUNNEL_FULL=1 GOFLAGS="$GOFLAGS -skip=TestWriteFixture" .ci/unskipped make -o build test-release`,
 		packages: []string{"test/release"}, server: everyService, files: []string{"proto"},
