@@ -162,7 +162,7 @@ func (g *gathering) found(ctx context.Context, others map[string]*nodev1.Greetin
 func (g *gathering) collectPledges(ctx context.Context, others map[string]*nodev1.Greeting, cluster string) (bool, error) {
 	err := g.n.settle(func(m *membership) error {
 		if m.pledged != "" && m.pledged != g.n.id {
-			return fmt.Errorf("this node already agreed that node %s bootstraps the cluster; if that node is lost, %s", m.pledged, m.afterLostFounder())
+			return fmt.Errorf("this node already agreed that node %s bootstraps the cluster; if that node is lost, %s", m.pledged, m.afterLostFounder(&g.n.cfg))
 		}
 		m.pledged = g.n.id
 		return nil

@@ -50,19 +50,19 @@ func Settle(store *storage.Store, cluster [16]byte) (id string, err error) {
 	if id, err = identity(store); err != nil {
 		return "", err
 	}
-	if err := forgetPeers(store); err != nil {
+	if err := errors.Join(forgetPeers(store), assembly.Remove(store)); err != nil {
 		return "", err
 	}
 	m := membership{cluster: hex.EncodeToString(cluster[:]), founder: true, pledged: id}
 	return id, m.keep(store)
 }
 
-// forgetPeers removes the files that name the other nodes of a former cluster.
+// forgetPeers removes the file that names the other nodes of a former cluster.
 func forgetPeers(store *storage.Store) error {
 	if err := store.RemoveMark(damage.RosterFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return assembly.Remove(store)
+	return nil
 }
 
 // found gives a new data directory its identity. A directory that holds rows

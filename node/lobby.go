@@ -53,7 +53,8 @@ func (l lobby) Pledge(_ context.Context, req *nodev1.PledgeRequest) (*nodev1.Ple
 		case l.n.cfg.Expect == 0:
 			return stream.Errorf(stream.CodeInvalidArgument, "node %s was not started with --bootstrap-expect", l.n.id)
 		case m.pledged != "" && m.pledged != req.GetNode() && !planted.On(planted.TwoFounders):
-			return stream.Errorf(stream.CodeInvalidArgument, "node %s already agreed that node %s bootstraps the cluster; if that node is lost, %s", l.n.id, m.pledged, m.afterLostFounder())
+			return stream.Errorf(stream.CodeInvalidArgument, "node %s already agreed that node %s bootstraps the cluster; if that node is lost, %s",
+				l.n.id, m.pledged, m.afterLostFounder(&l.n.cfg))
 		case m.part != "" && (founder == nil || *founder != req.GetNode()):
 			return stream.Errorf(stream.CodeUnavailable, "node %s has not found the same parts yet; its --join must list all nodes", l.n.id)
 		}

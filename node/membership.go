@@ -83,12 +83,13 @@ func newCluster() string {
 	return hex.EncodeToString(id[:])
 }
 
-// afterLostFounder is the remedy for a pledge to a node that is lost. A part must not be emptied.
-func (m membership) afterLostFounder() string {
+// afterLostFounder is the remedy for a pledge to a node that is lost. It may be logged on another node,
+// and any other node may be a survivor, so it names the only directory that can be emptied.
+func (m membership) afterLostFounder(cfg *Config) string {
 	if m.part != "" {
 		return "repeat the restore or the recovery of every part"
 	}
-	return "restart all nodes with empty data directories"
+	return fmt.Sprintf("empty only the data directory %s of the node at %s, and restart that node", cfg.DataDir, cfg.Broker.Advertised.Peer)
 }
 
 // clusterID is the cluster's identity as the metadata have it.

@@ -25,6 +25,12 @@ func SettlePart(store *storage.Store, p *parts.Part) (id string, err error) {
 	if err := assembly.Measure(store, Kinds(), p); err != nil {
 		return "", err
 	}
+	if err := traceOrigin(store, p); err != nil {
+		return "", err
+	}
+	if err := (&assembly.State{Pending: p}).Save(store); err != nil {
+		return "", err
+	}
 	if err := forgetPeers(store); err != nil {
 		return "", err
 	}
@@ -35,6 +41,26 @@ func SettlePart(store *storage.Store, p *parts.Part) (id string, err error) {
 		return "", err
 	}
 	return id, (&assembly.State{Part: p}).Save(store)
+}
+
+// traceOrigin sets the origin and the attempts of a survivor, whose metadata may be lost or may still be
+// that of an earlier cluster.
+func traceOrigin(store *storage.Store, p *parts.Part) error {
+	m, err := loadMembership(store)
+	if err != nil || p.Backup != "" {
+		return err
+	}
+	state, _ := assembly.Load(store) // a corrupt file is empty, and is about to be replaced
+	switch earlier := cmp.Or(state.Pending, state.Part); {
+	case state.Pending != nil, earlier != nil && m.part != "":
+		p.Origin, p.Attempts = earlier.Origin, earlier.Attempts
+	case p.Origin == "" || !m.founder: // a founder's new ID counts only once its metadata has it
+		p.Origin = cmp.Or(m.cluster, p.Origin)
+	}
+	if state.Part != nil && m.pledged != "" {
+		p.Attempts = append(p.Attempts, m.pledged)
+	}
+	return nil
 }
 
 // openPart keeps a part from starting by itself, which would serve some groups as empty.
@@ -67,8 +93,12 @@ type partsAnswer struct {
 func (n *Node) partsAnswer() partsAnswer {
 	state, me := n.assembly.Load(), n.asMember()
 	_, _, spare, _ := n.store.Space() // a disk that cannot be measured offers no space
-	member := parts.Member{ID: me.ID, Peer: me.Peer, Zone: me.Zone, Supports: me.Supports}
-	return partsAnswer{parts.Offer{Member: member, SpareBytes: spare, Part: state.Part}, state.Plan}
+	member := parts.Member{ID: me.ID, Peer: me.Peer, Zone: me.Zone, CertName: me.CertName, Supports: me.Supports}
+	answer := partsAnswer{Offer: parts.Offer{Member: member, SpareBytes: spare, Part: state.Part}}
+	if n.known().cluster != "" { // no other node may erase anything for a plan that the founder cannot carry out
+		answer.Plan = state.Plan
+	}
+	return answer
 }
 
 // offers returns the offers of this node and of the others that bootstrap, or nil if none has a part. It
@@ -116,7 +146,7 @@ func (g *gathering) assemble(ctx context.Context, offers []parts.Offer, met map[
 	return g.n.adoptPlan(ctx, plan)
 }
 
-// adoptPlan turns a part into a member. The plan is durable before another node can learn it.
+// adoptPlan turns a part into a member. The plan is stored first, so that it is resumed after a crash.
 func (n *Node) adoptPlan(ctx context.Context, plan *parts.Plan) error {
 	state := &assembly.State{Part: n.assembly.Load().Part, Plan: plan}
 	if err := state.Save(n.store); err != nil {
@@ -146,6 +176,8 @@ func (g *gathering) metCluster(by *nodev1.Greeting) error {
 	part, remedy := g.n.assembly.Load().Part, "correct --join, or use an empty --data-dir to join that cluster"
 	if by.GetCluster() == part.Origin { // this directory may have the only copy of some records
 		remedy = "that is the old cluster, so stop that node, and make it a part or leave it out of --join"
+	} else if part.Backup == "" {
+		remedy = "keep this directory unless that cluster has its data; to recover again, stop that node, and make it a part or leave it out of --join"
 	}
 	return fmt.Errorf("%w: %s holds %s, but the node at %s already belongs to cluster %s; %s", ErrParts, g.n.cfg.DataDir, part, by.GetAddress(), by.GetCluster(), remedy)
 }

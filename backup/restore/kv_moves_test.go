@@ -13,21 +13,10 @@ import (
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
-	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/recovery"
 	"github.com/runnel-io/runnel/storage"
 )
-
-// crowd makes "p" move. It writes two partitions of one family: the first is in the slot of "p", and the
-// second in a higher slot of the same group.
-func crowd(t *testing.T, store *kv.Store) {
-	t.Helper()
-	for _, p := range []kv.Partition{"crowd/248", "crowd/63"} {
-		_, err := store.Commit(t.Context(), p, kv.Txn{Put: []kv.Put{{Key: []byte("k")}}})
-		check(t, err)
-	}
-}
 
 // The mover stops after each step of a move of partition "p", for a backup and a copy of one node's disk.
 func TestRestoreAndRecoveryAtEveryStepOfAKVMove(t *testing.T) {

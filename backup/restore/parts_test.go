@@ -12,12 +12,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/domain/cert"
+	"github.com/runnel-io/runnel/internal/domain/peer"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/keyring"
+	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/recovery"
 )
@@ -129,7 +135,57 @@ func (c *cluster) waitReplicated(t *testing.T, replicas int) {
 	})
 }
 
-// A backup is restored onto three of five nodes. Two nodes are then lost, and the others recover.
+// crowd makes "p" move. It writes two partitions of one family: the first is in the slot of "p", and the
+// second in a higher slot of the same group.
+func crowd(t *testing.T, store *kv.Store) {
+	t.Helper()
+	for _, p := range []kv.Partition{"crowd/248", "crowd/63"} {
+		_, err := store.Commit(t.Context(), p, kv.Txn{Put: []kv.Put{{Key: []byte("k")}}})
+		noError(t, err)
+	}
+}
+
+// secured turns on strict auth, and gives each node a certificate with a new name.
+func secured(t *testing.T) func(*node.Config) {
+	dir, issued := t.TempDir(), 0
+	noError(t, cert.MakeAuthorities(dir, time.Hour, time.Now()))
+	return func(cfg *node.Config) {
+		issued++
+		cfg.Auth, cfg.Broker.CertName = auth.Strict, fmt.Sprint("node", issued)
+		files, err := cert.Make(dir, dir, cert.Spec{Kind: cert.Node, Name: cfg.Broker.CertName, Life: time.Hour}, time.Now())
+		noError(t, err)
+		cfg.PeerTLS = &peer.TLS{CertFile: files.Cert, KeyFile: files.Key, CAFile: dir + "/node-ca.crt"}
+	}
+}
+
+// signedIn returns the cluster with a client that has an access key.
+func (c *cluster) signedIn(t *testing.T) *cluster {
+	t.Helper()
+	k, err := c.client.CreateKey(t.Context(), client.KeySpec{Policies: []string{`{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}`}})
+	noError(t, err)
+	user, err := client.New(c.nodes[len(c.nodes)-1].Addr().GRPC, client.WithKey(k.ID, k.Secret, ""), client.WithDialOptions(testnet.DialOption(t)))
+	noError(t, err)
+	t.Cleanup(func() { _ = user.Close() })
+	return &cluster{nodes: c.nodes, client: user}
+}
+
+// moveCounter upgrades a cluster of five nodes, and waits until partition "p" has moved to a new group.
+func (c *cluster) moveCounter(t *testing.T) {
+	t.Helper()
+	store := c.nodes[0].KV()
+	_, home, _ := store.Locate("p")
+	noError(t, c.client.Finalize(t.Context(), metadata.ProgramVersion))
+	time.Sleep(10 * time.Second) // until the group exists
+	crowd(t, store)
+	testenv.Eventually(t, "the partition has moved", func() bool {
+		_, group, _ := store.Locate("p")
+		return group != home
+	})
+	c.waitReplicated(t, 3)
+}
+
+// A backup is restored onto three of five nodes, and a key-value slot moves. Two nodes are then lost, and the
+// others recover. Their backup is restored in parts again.
 func TestRestoreAndRecoverInParts(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
@@ -143,6 +199,9 @@ func TestRestoreAndRecoverInParts(t *testing.T) {
 		old.create(t, "bulk", 6)
 		noError(t, old.nodes[0].Broker().StartEncryption(t.Context(), "bulk", keyring.DefaultAlias))
 		noError(t, old.put(t.Context(), l, "bulk", "bulk", 200, 1000))
+		const abroad = "000000000000/eu-west-1/bulk"
+		old.create(t, abroad, 1)
+		noError(t, old.put(t.Context(), l, abroad, "abroad", 20, 100))
 		revision, err := count(t.Context(), old.nodes[0].KV())
 		noError(t, err)
 		m, late := old.backup(t, to), newLedger()
@@ -150,6 +209,8 @@ func TestRestoreAndRecoverInParts(t *testing.T) {
 		old.stop(t)
 		continues := func(c *cluster) {
 			t.Helper()
+			c = c.signedIn(t)
+			c.wantRecords(t, abroad, l)
 			c.wantRecords(t, "bulk", l)
 			item, err := c.nodes[0].KV().Get(t.Context(), "p", []byte("counter"))
 			noError(t, err)
@@ -166,19 +227,26 @@ func TestRestoreAndRecoverInParts(t *testing.T) {
 			c.waitReplicated(t, 3)
 		}
 
-		dirs := tempDirs(t, 5)
+		dirs, secure := tempDirs(t, 5), secured(t)
 		if records := restoreParts(t, restore.Config{From: to, Manifest: m}, dirs[:3]); records != len(l.seen) {
 			t.Errorf("the parts have %d of %d records", records, len(l.seen))
 		}
-		c := startIn(t, dirs, withRing)
+		c := startIn(t, dirs, withRing, secure)
 		if version := c.nodes[0].Broker().Topology().Version; version != 5 {
 			t.Errorf("the restored cluster has format version %d", version)
 		}
 		continues(c)
+		c.moveCounter(t)
 		c.stop(t)
 
 		recoverParts(t, dirs[2:])
-		continues(startIn(t, append(dirs[2:], t.TempDir()), withRing))
+		c = startIn(t, append(dirs[2:], t.TempDir()), withRing, secure)
+		continues(c)
+
+		dirs, to = tempDirs(t, 3), backup.Dir(t.TempDir())
+		restoreParts(t, restore.Config{From: to, Manifest: c.backup(t, to)}, dirs)
+		c.stop(t)
+		continues(startIn(t, dirs, withRing, secure))
 	})
 }
 

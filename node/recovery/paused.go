@@ -3,6 +3,7 @@ package recovery
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/kv"
@@ -89,7 +90,7 @@ func (c *Config) readPartition(store *storage.Store, group uint32, p kv.Partitio
 	return kv.ReadOffline(scratch, group, p)
 }
 
-// unapplied returns the commands in a data group's log that its state does not include yet.
+// unapplied returns the commands in a group's log that its state does not include yet.
 func (c *Config) unapplied(store *storage.Store, group uint32) (entries []raftlog.Committed, err error) {
 	applied, snap, err := snapshot.Load(store, group)
 	installed, installedErr := snapshot.LoadInstalled(store, group)
@@ -98,6 +99,9 @@ func (c *Config) unapplied(store *storage.Store, group uint32) (entries []raftlo
 	}
 	latest := snapshot.NewStore(snapshot.Config{}, applied, snap).Latest()
 	log := logstore.Config{Group: group, Store: store, Logger: c.Logger, Installed: installed.Index, Applied: func() uint64 { return latest.Index }}
+	if dir := c.logs(store).MetaLogDir; group == raftlog.MetadataGroup && dir != "" {
+		log.File = filepath.Join(dir, "raft.db")
+	}
 	err = logstore.Unapplied(log, logstore.Place{Index: latest.Index, Term: latest.Term}, func(at logstore.Place, command []byte) {
 		entries = append(entries, raftlog.Committed{Index: at.Index, Term: at.Term, Command: command})
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster/kind"
 	"github.com/runnel-io/runnel/internal/domain/floordoc"
+	"github.com/runnel-io/runnel/internal/domain/parts"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/logstore"
@@ -31,6 +32,8 @@ type Config struct {
 	// Parts, if not 0, is the number of survivors that recover together, each on its own disk, and Part, from 1,
 	// is this one. Run then changes no replica and returns no identity: the nodes choose both when they start.
 	Part, Parts int
+	// Discard lists groups whose replicas this part gives up. They are erased when the cluster forms.
+	Discard []uint32
 
 	FS     storage.FS // nil: the machine's
 	Random io.Reader  // of the new identity
@@ -57,7 +60,8 @@ type Plan struct {
 	// PassedOver tells of replicas that may have more, and are not taken because they are not sound.
 	PassedOver []string
 
-	listed bool // the metadata has Node, which it does not if the node was prepared as a part
+	part   *parts.Part // set if Config.Parts is
+	listed bool        // the metadata has Node, which it does not if the node was prepared as a part
 }
 
 // Node is a member that will be removed.
@@ -119,14 +123,35 @@ func (c *Config) plan(store *storage.Store) (Plan, error) {
 	if cluster == "" {
 		return Plan{}, ErrNoMember
 	}
+	p := Plan{Cluster: cluster, Node: id}
+	if c.Parts > 0 {
+		return c.planPart(store, p)
+	}
 	meta, err := c.metadata(store)
 	if err != nil {
 		return Plan{}, err
 	}
-	p := Plan{Cluster: cluster, Node: id}
-	_, p.listed = meta.Topology().Node(id)
+	if err := c.survey(store, meta, &p); err != nil {
+		return p, err
+	}
+	for _, dir := range c.Survivors {
+		if err := c.borrow(&p, meta, dir); err != nil {
+			return Plan{}, fmt.Errorf("%w: %s: %w", ErrSurvivor, dir, err)
+		}
+	}
+	for _, g := range p.Groups {
+		if g.damage != nil {
+			return Plan{}, g.damage
+		}
+	}
+	return p, nil
+}
+
+// survey adds the nodes and the groups that the metadata knows to a plan.
+func (c *Config) survey(store *storage.Store, meta *metadata.Machine, p *Plan) (err error) {
+	_, p.listed = meta.Topology().Node(p.Node)
 	for _, n := range meta.Topology().Nodes {
-		if n.ID != id && n.State != metadata.NodeRemoved {
+		if n.ID != p.Node && n.State != metadata.NodeRemoved {
 			p.Lost = append(p.Lost, Node{n.ID, n.Zone, n.Peer})
 		}
 	}
@@ -135,38 +160,21 @@ func (c *Config) plan(store *storage.Store) (Plan, error) {
 		var k *kind.Kind
 		if g != raftlog.MetadataGroup {
 			if k, err = node.Kinds().ByID(g, meta.GroupKind(g)); err != nil {
-				return Plan{}, err
+				return err
 			}
 		}
 		one, err := c.replica(store, g, k)
 		if err != nil {
-			return Plan{}, err
+			return err
 		}
 		one.Shards = meta.Load(g)
-		alone = alone && slices.Equal(one.Members, []string{id})
+		alone = alone && slices.Equal(one.Members, []string{p.Node})
 		p.Groups = append(p.Groups, one)
 	}
 	if alone {
-		return p, ErrAlone
+		return ErrAlone
 	}
-	if len(meta.Topology().Nodes) == 0 && c.Parts > 0 { // such as a restored part that has not started
-		return Plan{}, ErrNoMember
-	}
-	for _, dir := range c.Survivors {
-		if err := c.borrow(&p, meta, dir); err != nil {
-			return Plan{}, fmt.Errorf("%w: %s: %w", ErrSurvivor, dir, err)
-		}
-	}
-	for _, g := range p.Groups {
-		switch {
-		case g.damage == nil:
-		case c.Parts > 0: // another part may have the group
-			p.passOver(g, c.Dir)
-		default:
-			return Plan{}, g.damage
-		}
-	}
-	return p, nil
+	return nil
 }
 
 func (c *Config) metadata(store *storage.Store) (*metadata.Machine, error) {
@@ -221,7 +229,7 @@ func Run(cfg Config) (plan Plan, cluster string, err error) {
 		return plan, "", err
 	}
 	if cfg.Parts > 0 {
-		return plan, "", cfg.settlePart(store, &plan)
+		return plan, "", cfg.settlePart(store, plan.part)
 	}
 	if missing := plan.missing(); len(missing) > 0 {
 		return plan, "", fmt.Errorf("%w: missing groups %v", ErrIncomplete, missing)

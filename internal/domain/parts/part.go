@@ -30,6 +30,11 @@ type Part struct {
 	Backup string `json:"backup,omitempty"`
 	// Origin is the ID of the lost cluster, in hex.
 	Origin string `json:"origin"`
+	// Attempts lists the founders that the node has pledged to as a part. If a founder is lost while the
+	// cluster forms, some of its parts have a new Origin and others do not, but all share an attempt.
+	Attempts []string `json:"attempts,omitempty"`
+	// Kinds has the kind of each data group that a survivor's metadata knows, including its unapplied log.
+	Kinds map[uint32]uint8 `json:"kinds,omitempty"`
 	// Cluster is the ID that the new cluster gets if this part supplies its metadata, in hex.
 	Cluster string `json:"cluster"`
 	// Version is the format version of the data.
@@ -70,11 +75,17 @@ const (
 	// Unconfirmed is a copy that was bootstrapped but never opened. Another node may have created the group.
 	Unconfirmed
 	Unreadable
+	// Discarded is a replica that the operator has given up.
+	Discarded
 )
 
 // compare orders replicas from best to worst: by state, and then as an election would.
 func (r Replica) compare(o Replica) int {
-	return cmp.Or(cmp.Compare(r.State, o.State), cmp.Compare(o.EndTerm, r.EndTerm), cmp.Compare(o.EndIndex, r.EndIndex))
+	return cmp.Or(cmp.Compare(r.State, o.State), r.compareLogs(o))
+}
+
+func (r Replica) compareLogs(o Replica) int {
+	return cmp.Or(cmp.Compare(o.EndTerm, r.EndTerm), cmp.Compare(o.EndIndex, r.EndIndex))
 }
 
 // canFollow reports whether r can catch up from best by ordinary replication, which requires that best

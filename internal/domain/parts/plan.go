@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 )
 
@@ -13,6 +12,7 @@ type Member struct {
 	ID       string `json:"id"`
 	Peer     string `json:"peer"`
 	Zone     string `json:"zone,omitempty"`
+	CertName string `json:"cert_name,omitempty"`
 	Supports uint32 `json:"supports"` // the newest format version of its binary
 }
 
@@ -31,6 +31,10 @@ type Plan struct {
 	Founder string   `json:"founder"`
 	Members []Member `json:"members"`
 	Groups  []Group  `json:"groups"`
+	// Followers keep their metadata, which can catch up from the founder's.
+	Followers []string `json:"followers,omitempty"`
+	// Kinds is that of the founder's part.
+	Kinds map[uint32]uint8 `json:"kinds,omitempty"`
 	// Floor is the position from which all groups continue. Decide sets it to the highest that any
 	// replica has reached, and the founder raises it before it stores the plan.
 	Floor uint64 `json:"floor"`
@@ -72,12 +76,14 @@ func Decide(offers []Offer, expect, replication int) (*Plan, error) {
 	if err := checkComplete(holders, len(offers), expect); err != nil {
 		return nil, err
 	}
-	groups, err := chooseSources(holders)
+	founder, groups, err := chooseSources(holders)
 	if err != nil {
 		return nil, err
 	}
-	founder := holders[slices.IndexFunc(holders, func(o Offer) bool { return o.ID == groups[0].Source })]
-	plan := &Plan{Cluster: founder.Part.Cluster, Founder: founder.ID, Groups: groups[1:]}
+	plan := &Plan{Cluster: founder.Part.Cluster, Founder: founder.ID, Groups: groups[1:], Kinds: founder.Part.Kinds}
+	if founder.Part.Backup == "" { // each restored copy has its own cluster ID
+		plan.Followers = groups[0].Followers
+	}
 	for _, o := range offers {
 		if o.Supports < founder.Part.Version {
 			return nil, fmt.Errorf("the data has format version %d, but the node at %s supports only version %d; upgrade it", founder.Part.Version, o.Peer, o.Supports)
@@ -100,6 +106,9 @@ func Decide(offers []Offer, expect, replication int) (*Plan, error) {
 
 // checkMatch rejects parts that do not belong together. holders must be ordered by part.
 func checkMatch(holders []Offer) error {
+	sameAttempt := slices.ContainsFunc(holders[0].Part.Attempts, func(founder string) bool {
+		return !slices.ContainsFunc(holders, func(o Offer) bool { return !slices.Contains(o.Part.Attempts, founder) })
+	})
 	for i, o := range holders {
 		if err := Check(o.Part.Number, o.Part.Count); err != nil {
 			return fmt.Errorf("the node at %s: %w", o.Peer, err)
@@ -108,7 +117,7 @@ func checkMatch(holders []Offer) error {
 			continue
 		}
 		switch previous := holders[i-1]; {
-		case o.Part.source() != previous.Part.source() || o.Part.Count != previous.Part.Count:
+		case o.Part.source() != previous.Part.source() && !sameAttempt || o.Part.Count != previous.Part.Count:
 			return fmt.Errorf("the node at %s has %s, but the node at %s has %s; all parts must have the same source and count",
 				previous.Peer, previous.Part, o.Peer, o.Part)
 		case o.Part.Number == previous.Part.Number:
@@ -140,41 +149,4 @@ func checkComplete(holders []Offer, found, expect int) error {
 		return fmt.Errorf("found all %d nodes, but parts %v of %s are missing; check each node's --data-dir", found, missing, first.source())
 	}
 	return nil
-}
-
-// chooseSources picks the best replica of each group. It returns the groups by ID, the metadata first.
-func chooseSources(holders []Offer) (groups []Group, err error) {
-	type held struct {
-		Replica
-		node string
-	}
-	copies, missing := map[uint32][]held{}, map[uint32]bool{metadataGroup: true}
-	for _, o := range holders {
-		for _, id := range o.Part.Required {
-			missing[id] = true
-		}
-		for _, r := range o.Part.Replicas {
-			if r.State != Unreadable {
-				copies[r.Group] = append(copies[r.Group], held{r, o.ID})
-			}
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(copies)) {
-		best := slices.MinFunc(copies[id], func(a, b held) int { return a.compare(b.Replica) })
-		if best.State != Unconfirmed {
-			delete(missing, id)
-		}
-		g := Group{ID: id, Source: best.node, best: best.Replica}
-		for _, other := range copies[id] {
-			if other.node != best.node && other.canFollow(best.Replica) {
-				g.Followers = append(g.Followers, other.node)
-			}
-		}
-		groups = append(groups, g)
-	}
-	if len(missing) > 0 {
-		return nil, fmt.Errorf("no part of %s has a readable replica of groups %v; include more survivors, or restore a backup",
-			holders[0].Part.source(), slices.Sorted(maps.Keys(missing)))
-	}
-	return groups, nil
 }

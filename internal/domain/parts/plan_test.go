@@ -103,13 +103,14 @@ func TestBestReplicaAndItsFollowers(t *testing.T) {
 		"deposed leader":      {EndTerm: 2, EndIndex: 30, Last: 30, Term: 2},
 		"heard a later term":  {EndTerm: 2, EndIndex: 10, Last: 10, Term: 4},
 		"recovered by itself": {EndTerm: 3, EndIndex: 15, Last: 17, Term: 4},
-		"quarantined":         {EndTerm: 3, EndIndex: 25, Last: 25, Term: 3, State: Quarantined},
+		"quarantined":         {EndTerm: 3, EndIndex: 20, Last: 20, Term: 3, State: Quarantined},
+		"discarded":           {EndTerm: 3, EndIndex: 25, Last: 25, Term: 3, State: Discarded},
 	}
 	var offers []Offer
 	for id, metadata := range replicas {
 		data := metadata
 		data.Group = 1
-		p := &Part{Number: len(offers) + 1, Count: len(replicas), Replication: 3, Replicas: []Replica{metadata, data}}
+		p := &Part{Number: len(offers) + 1, Count: len(replicas), Replication: 3, Kinds: map[uint32]uint8{1: 0}, Replicas: []Replica{metadata, data}}
 		offers = append(offers, Offer{Member: Member{ID: id}, Part: p})
 	}
 	plan, err := Decide(offers, len(offers), 1)

@@ -33,7 +33,10 @@ func (s *State) Apply(ctx context.Context, logs raftlog.Config, kinds kind.Set) 
 			return err
 		}
 	}
-	return nil
+	if s.Part.Backup != "" {
+		return nil
+	}
+	return forgetUnknownGroups(logs.Store, s.Plan)
 }
 
 type applier struct {
@@ -45,6 +48,9 @@ type applier struct {
 }
 
 func (a applier) dataGroup(r parts.Replica) error {
+	if id, ok := a.Plan.Kinds[r.Group]; ok {
+		r.Kind = id // a part without metadata cannot tell the kind of a replica that has applied nothing
+	}
 	k, err := a.kinds.ByID(r.Group, r.Kind)
 	if err != nil {
 		return err
@@ -75,6 +81,9 @@ func (a applier) metadata(r parts.Replica) error {
 		if err := cluster.MarkMetadataRebuilding(a.logs.Store); err != nil {
 			return err
 		}
+		if slices.Contains(a.Plan.Followers, a.logs.NodeID) {
+			return nil // if the founder is lost now, the recovery can be repeated from this copy
+		}
 		return a.host.Erase(r.Group, metadata.New(metadata.Config{Logger: a.logs.Logger}))
 	}
 	commands, err := a.foundingCommands()
@@ -104,7 +113,7 @@ func (a applier) foundingCommands() (commands [][]byte, err error) {
 	join := func(founder bool) {
 		for _, m := range a.Plan.Members {
 			if (m.ID == a.Plan.Founder) == founder {
-				add(&metadata.Join{Node: metadata.Node{ID: m.ID, Zone: m.Zone, Peer: m.Peer, Supports: m.Supports}})
+				add(&metadata.Join{Node: metadata.Node{ID: m.ID, Zone: m.Zone, Peer: m.Peer, CertName: m.CertName, Supports: m.Supports}})
 			}
 		}
 	}

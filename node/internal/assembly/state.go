@@ -22,6 +22,8 @@ const (
 // State is what a node has stored about its part. It is zero if the node never was one.
 type State struct {
 	Part *parts.Part `json:"part"`
+	// Pending replaces Part while a part is prepared, so that an interruption does not lose its origin.
+	Pending *parts.Part `json:"pending,omitempty"`
 	// Plan is stored before it is carried out. It is kept afterwards, for parts that have yet to learn it.
 	Plan *parts.Plan `json:"plan,omitempty"`
 }

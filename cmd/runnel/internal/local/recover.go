@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -34,6 +35,10 @@ func ClusterRecover(std cli.Stdio) *cobra.Command {
 		},
 	})
 	addPart(s, "`NUMBER/COUNT` of this node among the survivors that recover together, each on its own disk, e.g. 2/3", &r.part, &r.parts)
+	s.Add(config.Setting{
+		Name: "discard-groups", Usage: "with --part, comma-separated `GROUPS` whose replicas on this node are erased when the cluster forms; 0 is the metadata",
+		Parse: r.parseDiscard,
+	})
 	s.AddSwitch("unsafe", "perform the recovery, and lose the data that only the lost nodes had", &r.unsafe)
 	s.AddSwitch("yes", "skip the confirmation prompt", &r.yes)
 	cli.AddOutput(s, &r.output)
@@ -71,15 +76,31 @@ type recoverCmd struct {
 	std         cli.Stdio
 	dir, output string
 	survivors   []string
+	discard     []uint32
 	part, parts int
 	unsafe, yes bool
 }
 
+func (r *recoverCmd) parseDiscard(text string) error {
+	r.discard = nil
+	for field := range strings.FieldsFuncSeq(text, func(c rune) bool { return c == ',' }) {
+		id, err := strconv.ParseUint(field, 10, 32)
+		if err != nil {
+			return fmt.Errorf("%q is not a group number", field)
+		}
+		r.discard = append(r.discard, uint32(id))
+	}
+	return nil
+}
+
 func (r *recoverCmd) run() error {
+	if r.parts == 0 && len(r.discard) > 0 {
+		return cli.Usage("--discard-groups requires --part")
+	}
 	if r.parts > 0 && len(r.survivors) > 0 {
 		return cli.Usage("--part and --survivors cannot be combined; run the command with --part on each survivor")
 	}
-	cfg := recovery.Config{Dir: r.dir, Survivors: r.survivors, Part: r.part, Parts: r.parts, Random: rand.Reader, Now: time.Now}
+	cfg := recovery.Config{Dir: r.dir, Survivors: r.survivors, Part: r.part, Parts: r.parts, Discard: r.discard, Random: rand.Reader, Now: time.Now}
 	cfg.Copying = func(g recovery.Group) { fmt.Fprintf(r.std.Err, "copying group %d from %s\n", g.ID, cli.Home(g.From)) }
 	plan, err := recovery.Look(cfg)
 	if err != nil {
@@ -150,7 +171,7 @@ func (r *recoverCmd) failure(err error) error {
 	case errors.Is(err, storage.ErrLocked):
 		return &cli.Failure{Code: cli.ExitLocked, Err: fmt.Errorf("%s is in use by another process", r.dir), Hint: "Stop the node first."}
 	case errors.Is(err, storage.ErrCorrupt):
-		return &cli.Failure{Code: cli.ExitCorrupt, Err: err, Hint: "A corrupt node cannot be recovered. Try another surviving node, or restore a backup."}
+		return &cli.Failure{Code: cli.ExitCorrupt, Err: err, Hint: "A corrupt node cannot be recovered by itself. Try another surviving node, recover all of them with --part, or restore a backup."}
 	case errors.Is(err, storage.ErrNotFound):
 		return &cli.Failure{Code: cli.ExitNotFound, Err: fmt.Errorf("%s is not a node's data directory", r.dir), Hint: `Specify the --data-dir that "runnel server" was started with.`}
 	case errors.Is(err, recovery.ErrIncomplete):
