@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"maps"
+	"math/bits"
 	"regexp"
 	"slices"
 	"sync/atomic"
@@ -38,21 +39,21 @@ func BenchmarkBalancing(b *testing.B) {
 	if *nodeCores <= 0 {
 		b.Fatalf("-cores must be positive, got %v", *nodeCores)
 	}
-	b.Run("growth", benchmarkGrowth)
+	b.Run("growth", func(b *testing.B) { benchmarkGrowth(b, batches(b, "uniform", 500, nil)) })
+	b.Run("growth-by-shard", func(b *testing.B) { benchmarkGrowth(b, byShard(batches(b, "uniform", 500, nil))) })
 	b.Run("skew", benchmarkSkew)
 }
 
 // benchmarkGrowth saturates two clusters of three nodes, and adds three nodes to one of them. It compares
 // the two in the same seconds, because a second of CPU time does less work when the machine is busier.
-func benchmarkGrowth(b *testing.B) {
+func benchmarkGrowth(b *testing.B, all [][]client.Record) {
 	const callersPerNode = 32
-	next := batches(b, "uniform", 500, nil)
 	start := func() (processes.Cluster, *load) {
 		nodes, c := startBalanced(b, 3)
 		workload.CreateStream(b, c, benchStream, client.StreamSpec{Shards: 30})
 		limitCPU(b, nodes, *nodeCores)
 		l := newLoad(b, c, benchStream)
-		l.saturate(3*callersPerNode, next)
+		l.saturate(3*callersPerNode, cycle(all))
 		return nodes, l
 	}
 	nodes, grown := start()
@@ -72,7 +73,7 @@ func benchmarkGrowth(b *testing.B) {
 	joined := time.Now()
 	nodes = nodes.Grow(3)
 	limitCPU(b, nodes[3:], *nodeCores)
-	grown.saturate(3*callersPerNode, next)
+	grown.saturate(3*callersPerNode, cycle(all))
 	settle(b, nodes, grown, joined)
 	six, three := compare()
 	b.ReportMetric(six.rate()/three.rate(), "six/three")
@@ -89,7 +90,7 @@ func benchmarkSkew(b *testing.B) {
 	before := shardLeaders(b, nodes, shards)
 	limitCPU(b, nodes, *nodeCores)
 	l := newLoad(b, c, benchStream)
-	l.pace(50*time.Millisecond, batches(b, "zipf:1.15", 400, shards))
+	l.pace(50*time.Millisecond, cycle(batches(b, "zipf:1.15", 400, shards)))
 
 	moving := settle(b, nodes, l, time.Now())
 	resting := l.takeAfter(window)
@@ -149,9 +150,9 @@ func busiestShare(p period, leaders map[uint32]string) float64 {
 	return float64(slices.Max(slices.Collect(maps.Values(led)))) / float64(p.stored)
 }
 
-// batches returns a source of batches of random data. Each has size records with keys of a distribution,
+// batches returns batches of random data. Each has size records with keys of a distribution,
 // and one more for each of the given shards. They are prepared, so that the load takes little CPU time.
-func batches(b *testing.B, distribution string, size int, shards []client.ShardInfo) func() []client.Record {
+func batches(b *testing.B, distribution string, size int, shards []client.ShardInfo) [][]client.Record {
 	keys, err := loadgen.ParseKeys(distribution)
 	check(b, err)
 	random, all := testenv.Rand(b), make([][]client.Record, 256)
@@ -165,6 +166,22 @@ func batches(b *testing.B, distribution string, size int, shards []client.ShardI
 			all[i], noise = append(all[i], r), noise[recordBytes:]
 		}
 	}
+	return all
+}
+
+// byShard directs each batch to one shard, so that messages keep their size however many nodes there are.
+func byShard(all [][]client.Record) [][]client.Record {
+	for i, batch := range all {
+		hash := &stream.HashKey{Hi: bits.Reverse64(uint64(i))} // spreads successive batches evenly
+		for j := range batch {
+			batch[j].ExplicitHashKey = hash
+		}
+	}
+	return all
+}
+
+// cycle returns a function that yields the batches in turn. It is safe for concurrent use.
+func cycle(all [][]client.Record) func() []client.Record {
 	var turn atomic.Int64
 	return func() []client.Record { return all[int(turn.Add(1))%len(all)] }
 }

@@ -70,7 +70,7 @@ func liveBytes(b *testing.B, n *processes.Node) (sum float64) {
 // BenchmarkSurvey measures the decoding of one report from every node, which the metadata leader does each
 // second. Each report lists the members of the metadata group, so the cost is quadratic.
 func BenchmarkSurvey(b *testing.B) {
-	for _, nodes := range []int{18, 100, 1000} {
+	for _, nodes := range []int{100, 1000} {
 		b.Run(fmt.Sprint("nodes=", nodes), func(b *testing.B) {
 			const id = "0123456789abcdef"
 			report := cluster.NodeStatus{Node: id}
