@@ -146,6 +146,7 @@ func (f fleet) spare(members []string, load map[string]int, bytes int64) (string
 	}
 	return slices.MinFunc(free, func(a, b string) int {
 		return cmp.Or(
+			cmp.Compare(f.handicap(a, bytes), f.handicap(b, bytes)),
 			cmp.Compare(f.neighbours(a, stay), f.neighbours(b, stay)),
 			cmp.Compare(f.overflow(a, bytes), f.overflow(b, bytes)),
 			cmp.Compare(f.Cost(a, load[a]+1), f.Cost(b, load[b]+1)),

@@ -68,10 +68,11 @@ func (f fleet) byZone(load map[string]int) map[string][]string {
 // these keeps a search from growing with the product of groups and nodes.
 func (f fleet) targets(zones map[string][]string, members []string, bytes int64) []string {
 	var targets []string
+	possible := func(id string) bool { return !slices.Contains(members, id) && f.fits(id, bytes) }
 	for _, nodes := range zones {
-		i := slices.IndexFunc(nodes, func(id string) bool { return !slices.Contains(members, id) && f.overflow(id, bytes) == 0 })
+		i := slices.IndexFunc(nodes, func(id string) bool { return possible(id) && f.overflow(id, bytes) == 0 })
 		if i < 0 {
-			i = slices.IndexFunc(nodes, func(id string) bool { return !slices.Contains(members, id) && f.fill(id, bytes) < 1 })
+			i = slices.IndexFunc(nodes, possible)
 		}
 		if i >= 0 {
 			targets = append(targets, nodes[i])

@@ -27,7 +27,8 @@ func Replicate(g Replicas, all []Replicas, nodes []Node, rf int, fewer bool) (wa
 	return Sizes{}.Replicate(g, all, nodes, rf, fewer)
 }
 
-// Replicate prefers, within the best zone, nodes that have room for the group.
+// Replicate prefers reachable nodes on which the group fits, then the best zone, then disks that stay
+// below the low watermark.
 func (z Sizes) Replicate(g Replicas, all []Replicas, nodes []Node, rf int, fewer bool) (want []string, why string) {
 	now := tidy(g.Nodes)
 	if rf < 1 {

@@ -10,14 +10,17 @@ import (
 type Sizes struct {
 	// Weights are proportional to the replicas and leaders that each node should have. The default is 1.
 	Weights map[string]int
-	// Disks omits the nodes whose space is unknown or does not limit them.
+	// Disks omits the nodes that are unreachable.
 	Disks map[string]Disk
 	// Bytes is what one replica of each group stores.
 	Bytes map[uint32]int64
 }
 
 // Disk is the file system of a node.
-type Disk struct{ UsedBytes, TotalBytes int64 }
+type Disk struct {
+	UsedBytes, TotalBytes int64 // zero if its space is unknown or does not limit the node
+	Full bool // the node rejects writes
+}
 
 const (
 	// SmallBytes is the size below which copying a group costs next to nothing.
@@ -28,6 +31,8 @@ const (
 	lowWatermark, highWatermark = 0.65, 0.75
 	// When the whole cluster fills up, the watermarks stay this far above its mean.
 	lowAboveMean, highAboveMean = 0.05, 0.10
+	// No copy for balance or zones fills a disk above maxFill, however full the others are.
+	maxFill = 0.9
 )
 
 // Weight returns the weight of a node, which is at least 1.
@@ -36,6 +41,14 @@ func (z Sizes) Weight(node string) int { return max(1, z.Weights[node]) }
 // Cost returns what a node's nth replica, leader or shard adds to the sum of count²/weight over all
 // nodes. That sum is least when counts are proportional to weights. Moves that lower it cannot cycle.
 func (z Sizes) Cost(node string, nth int) float64 { return float64(2*nth-1) / float64(z.Weight(node)) }
+
+// Store adds bytes to the used space of a node, if that is known. It changes the map Disks.
+func (z Sizes) Store(node string, bytes int64) {
+	if d := z.Disks[node]; d.TotalBytes > 0 {
+		d.UsedBytes += bytes
+		z.Disks[node] = d
+	}
+}
 
 // survey returns a fleet that considers the sizes.
 func (z Sizes) survey(nodes []Node) fleet {
@@ -61,6 +74,23 @@ func (f fleet) fill(node string, bytes int64) float64 {
 // overflow returns how far a node would be above the low watermark after adding bytes, or 0.
 func (f fleet) overflow(node string, bytes int64) float64 {
 	return max(0, f.fill(node, bytes)-max(lowWatermark, f.meanFill+lowAboveMean))
+}
+
+// fits reports whether a node can take a replica without coming close to a full disk.
+func (f fleet) fits(node string, bytes int64) bool {
+	return !f.Disks[node].Full && (bytes < SmallBytes || f.fill(node, bytes) <= maxFill)
+}
+
+// handicap ranks the nodes for a replica that must go somewhere: first those where it fits, then the
+// others, and last the unreachable ones.
+func (f fleet) handicap(node string, bytes int64) int {
+	switch _, reached := f.Disks[node]; {
+	case !reached:
+		return 2
+	case !f.fits(node, bytes):
+		return 1
+	}
+	return 0
 }
 
 // Crowded returns the active nodes whose disks are above the high watermark, fullest first.
@@ -97,7 +127,7 @@ func (z Sizes) Relieve(all []Replicas, nodes []Node) (group uint32, from, to str
 // emptiest returns the node with the emptiest disk among those that can take a member's place.
 func (f fleet) emptiest(members []string, from string, bytes int64) (to string, ok bool) {
 	for _, id := range f.active {
-		if f.Disks[id].TotalBytes == 0 || f.overflow(id, bytes) > 0 || slices.Contains(members, id) {
+		if f.Disks[id].TotalBytes == 0 || !f.fits(id, bytes) || f.overflow(id, bytes) > 0 || slices.Contains(members, id) {
 			continue
 		}
 		if (!ok || f.fill(id, bytes) < f.fill(to, bytes)) && f.crowding(members, from, id) <= 0 {

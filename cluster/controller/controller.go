@@ -213,12 +213,12 @@ func (ctl *Controller) reconcile(ctx context.Context) (busy bool) {
 	t := ctl.meta.Topology()
 	s := clusterView{topology: t, status: ctl.cluster.Survey(ctx, t)}
 	ctl.classifyNodes(&s)
-	s.index()
 	for id := uint32(1); id <= ctl.meta.Founded(); id++ {
 		if ctl.meta.Bootstrapped(id) {
 			s.groups = append(s.groups, placement.Replicas{Group: id, Nodes: t.Replicas(id)})
 		}
 	}
+	s.index()
 	busy = ctl.reconcileMetadataMembers(ctx, s)
 	for i := range s.groups {
 		busy = ctl.replicate(ctx, &s, i) || busy

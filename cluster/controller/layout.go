@@ -35,9 +35,23 @@ func (s *clusterView) index() {
 	s.sizes = placement.Sizes{Weights: map[string]int{}, Disks: map[string]placement.Disk{}, Bytes: map[uint32]int64{}}
 	for node, status := range s.status {
 		s.sizes.Weights[node] = cmp.Or(status.GroupsPerNode, int(s.topology.PerNode))
-		s.sizes.Disks[node] = placement.Disk{UsedBytes: status.DiskUsedBytes, TotalBytes: status.DiskTotalBytes}
+		s.sizes.Disks[node] = placement.Disk{UsedBytes: status.DiskUsedBytes, TotalBytes: status.DiskTotalBytes, Full: status.Full}
 		for _, g := range status.Groups {
 			s.sizes.Bytes[g.ID] = max(s.sizes.Bytes[g.ID], g.StoredBytes)
+		}
+	}
+	for _, g := range s.groups {
+		s.reserve(g.Group, g.Nodes)
+	}
+}
+
+// reserve counts a group's bytes as used on those of the nodes that still have to copy it, so that
+// their space is not given away twice. What has arrived counts double until the copy ends.
+func (s *clusterView) reserve(group uint32, nodes []string) {
+	_, lead, _ := s.leaderOf(group)
+	for _, n := range nodes {
+		if !slices.Contains(lead.Members, raftlog.Member{Node: n, Voter: true}) {
+			s.sizes.Store(n, s.sizes.Bytes[group])
 		}
 	}
 }

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -45,8 +46,16 @@ func (ctl *Controller) place(ctx context.Context, s *clusterView, i int, want []
 	}
 	ctl.faultPoint(fault.GroupPlaced)
 	ctl.log.Info("group placed", "group", g.Group, "from", g.Nodes, "to", want)
-	g.Nodes = want
+	s.assign(i, want)
 	return true
+}
+
+// assign records a group's new nodes for the rest of the pass.
+func (s *clusterView) assign(i int, nodes []string) {
+	g := &s.groups[i]
+	s.sizes.Disks = maps.Clone(s.sizes.Disks) // a published layout may share it
+	s.reserve(g.Group, slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(g.Nodes, n) }))
+	g.Nodes = nodes
 }
 
 // reconcileMembers moves a group's membership one step towards its assignment. New members are added,

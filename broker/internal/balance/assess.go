@@ -29,7 +29,7 @@ func (svc *Service) assess() (r Report, plan planner.Plan, due bool) {
 		r.State, r.Reason = Uneven, fault
 	case unsettled != "":
 		r.Reason = unsettled
-	case len(plan.Expected) > 0 && !l.Copies(plan.Expected[0]):
+	case len(plan.Expected) > 0 && !l.Slow(plan.Expected[0]):
 		r.Reason = "spreading replicas and leaders"
 	case work && r.Enabled:
 		r.Reason, due = svc.nextWork(plan)
@@ -96,6 +96,8 @@ func verdict(plan planner.Plan, hot []HotShard) (State, string) {
 		return Uneven, fmt.Sprintf("%s of stream %s is too hot for any move to help; split it or spread its partition keys", hot[0].Shard, hot[0].Stream)
 	case plan.Obstacle == planner.PieceLimit:
 		return Uneven, fmt.Sprintf("the shards that would relieve node %s are in too many pieces to move again yet; wait, or reshard their streams", plan.Node)
+	case plan.Obstacle == planner.Bursts:
+		return Uneven, fmt.Sprintf("node %s leads the most load, but it comes in bursts that are too recent or too rare for a move", plan.Node)
 	case plan.Obstacle == planner.NoGroup:
 		return Uneven, fmt.Sprintf("node %s cannot get a group to lead; check its zone and free space", plan.Node)
 	case plan.Obstacle == planner.NoSpace:

@@ -27,7 +27,12 @@ type history struct {
 	at       time.Time // of the latest counters
 	counters map[piece]counter
 	shards   map[stream.ShardID]traffic
+	total    planner.Series // the cost per second of all shards
 	samples  int
+	// sinceMove counts the samples that began after the last move. It is -1 until the next one begins.
+	sinceMove int
+	// minLength is the least duration of a sample.
+	minLength time.Duration
 }
 
 type piece struct {
@@ -44,10 +49,14 @@ type traffic struct {
 // it has been in, so a move does not disturb it.
 func (h *history) add(now time.Time, counters []counter) {
 	before, seconds := *h, now.Sub(h.at).Seconds()
-	if seconds <= 0 {
+	if seconds <= 0 || seconds < h.minLength.Seconds() {
 		return
 	}
-	*h = history{at: now, counters: make(map[piece]counter, len(counters)), shards: make(map[stream.ShardID]traffic, len(before.shards))}
+	*h = history{
+		at: now, sinceMove: before.sinceMove + 1, minLength: before.minLength,
+		counters: make(map[piece]counter, len(counters)), shards: make(map[stream.ShardID]traffic, len(before.shards)),
+	}
+	copy(h.total[1:], before.total[:])
 	if !before.at.IsZero() {
 		h.samples = min(before.usable(now)+1, planner.Window)
 	}
@@ -66,6 +75,7 @@ func (h *history) add(now time.Time, counters []counter) {
 		t.bytes[0] += bytes / seconds
 		t.records[0] += records / seconds
 		t.volume += planner.Cost(bytes, records)
+		h.total[0] += planner.Cost(bytes, records) / seconds
 		h.shards[c.Shard] = t
 	}
 }
@@ -80,7 +90,7 @@ func (t traffic) aged(seconds float64) traffic {
 
 // usable returns how many samples can be trusted.
 func (h *history) usable(now time.Time) int {
-	if now.Sub(h.at) > staleAfter {
+	if now.Sub(h.at) > h.minLength+staleAfter {
 		return 0
 	}
 	return h.samples
@@ -90,8 +100,9 @@ func (h *history) usable(now time.Time) int {
 func (svc *Service) input(l *layout.Layout) planner.Input {
 	now, nowMs := time.Now(), svc.cluster.NowMs()
 	svc.mu.Lock()
-	h := svc.history // its maps are replaced, never changed
+	h, recent := svc.histories.best(), svc.histories.recent // their maps are replaced, never changed
 	in := planner.Input{Layout: l, Samples: h.usable(now), KeepLeaders: now.Before(svc.keepLeadersUntil), KeepReplicas: now.Before(svc.keepReplicasUntil)}
+	in.BeforeMove, in.Intermittent = max(0, in.Samples-max(0, h.sinceMove)), svc.histories.intermittent
 	svc.mu.Unlock()
 
 	streams := slices.SortedFunc(svc.meta.All, func(a, b *metadata.Stream) int { return cmp.Compare(a.ID, b.ID) })
@@ -101,7 +112,7 @@ func (svc *Service) input(l *layout.Layout) planner.Input {
 				continue
 			}
 			t := h.shards[sh.ID]
-			one := planner.Shard{ID: sh.ID, Group: sh.Group, Volume: t.volume, Pinned: !sh.CanMove() || resting(sh.History, nowMs)}
+			one := planner.Shard{ID: sh.ID, Group: sh.Group, Volume: recent.shards[sh.ID].volume, Pinned: !sh.CanMove() || resting(sh.History, nowMs)}
 			for i := range in.Samples {
 				one.Load[i] = planner.Cost(t.bytes[i], t.records[i])
 			}

@@ -42,3 +42,29 @@ func TestShardsInManyPiecesRest(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyRecurringBurstsAreMeasuredInLongSamples(t *testing.T) {
+	for name, c := range map[string]struct {
+		flushes               func(sample int) bool
+		intermittent, lasting bool
+	}{
+		"steady":      {func(int) bool { return true }, false, true},
+		"ended":       {func(i int) bool { return i < 120 }, false, false},
+		"one burst":   {func(i int) bool { return i == 120 || i == 121 }, false, false},
+		"every 15 s":  {func(i int) bool { return i%3 == 0 }, true, true},
+		"every 2 min": {func(i int) bool { return i%24 == 0 }, true, true},
+		"every 5 min": {func(i int) bool { return i%60 == 0 }, true, false},
+	} {
+		var h histories
+		var bytes uint64
+		for i := range 150 {
+			if c.flushes(i) {
+				bytes += 100 << 20
+			}
+			h.add(time.Unix(1, 0).Add(time.Duration(i)*sampleEvery), []counter{{Group: 1, Bytes: bytes}}, 3)
+		}
+		if lasting := planner.Lasting(h.best().total, h.best().samples, 3); h.intermittent != c.intermittent || lasting != c.lasting {
+			t.Errorf("%s: intermittent %t, lasting %t", name, h.intermittent, lasting)
+		}
+	}
+}

@@ -38,7 +38,7 @@ type Report struct {
 	PlannedMoves int        `json:"PlannedMoves"`
 }
 
-// Rate is the traffic of puts over the last minute, and its fraction of the cluster's.
+// Rate is the traffic of puts over the samples of a plan, and its fraction of the cluster's.
 type Rate struct {
 	Bytes   float64 `json:"Bytes"`
 	Records float64 `json:"Records"`
@@ -132,7 +132,7 @@ func (svc *Service) streamName(id stream.ShardID) string {
 // rates returns the rate of each shard of the input.
 func (svc *Service) rates(in planner.Input) []Rate {
 	svc.mu.Lock()
-	shards := svc.history.shards
+	shards := svc.histories.best().shards
 	svc.mu.Unlock()
 	rates, total := make([]Rate, len(in.Shards)), 0.0
 	for i := range rates {

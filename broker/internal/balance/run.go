@@ -72,7 +72,7 @@ func (svc *Service) reset() {
 	svc.controller.Announce("")
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
-	svc.history, svc.failure = history{}, nil
+	svc.histories, svc.failure = histories{}, nil
 }
 
 func (svc *Service) postpone(until *time.Time, by time.Duration) {
@@ -97,6 +97,7 @@ func (svc *Service) begin(ctx context.Context, plan planner.Plan) chan struct{} 
 			svc.postpone(&svc.keepReplicasUntil, replicaRest)
 		} else {
 			svc.postpone(&svc.keepLeadersUntil, leaderRest)
+			svc.noteMove()
 		}
 		svc.controller.Suggest(plan.Steps)
 		return nil
@@ -145,6 +146,8 @@ func (svc *Service) moveShards(ctx context.Context, moves []planner.ShardMove) e
 func (svc *Service) moveRound(ctx context.Context, id stream.StreamID, round []spans.Move) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.OperationTimeout)
 	defer cancel()
+	svc.noteMove() // a report can see the moves before MoveShards returns
+	defer svc.noteMove()
 	err := svc.control.MoveShards(ctx, id, round)
 	if err == nil {
 		svc.moved.Add(uint64(len(round)))

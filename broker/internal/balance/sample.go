@@ -70,5 +70,5 @@ func (svc *Service) sample(ctx context.Context, l *layout.Layout) {
 	}
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
-	svc.history.add(now, slices.Concat(responses...))
+	svc.histories.add(now, slices.Concat(responses...), len(led))
 }

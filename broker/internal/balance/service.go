@@ -35,7 +35,7 @@ type Service struct {
 	moved  atomic.Uint64
 
 	mu      sync.Mutex
-	history history
+	histories histories
 	// The planner moves no leader and no replica, respectively, before these times.
 	keepLeadersUntil, keepReplicasUntil time.Time
 	failure                             error // of the last attempt to move shards

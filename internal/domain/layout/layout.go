@@ -53,6 +53,10 @@ func (l *Layout) Copies(s Step) bool {
 	return s.Replica && l.Sizes.Bytes[s.Group] >= placement.SmallBytes
 }
 
+// Slow reports whether a step is a long copy or must wait for one. The controller moves no other replica
+// for balance during a copy.
+func (l *Layout) Slow(s Step) bool { return l.Copies(s) || s.Replica && l.Copying != "" }
+
 // Replace returns a group's nodes after a replica has moved, sorted.
 func (s Step) Replace(nodes []string) []string {
 	nodes = append(slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return n == s.From }), s.To)
@@ -75,14 +79,7 @@ func (l *Layout) After(s Step) *Layout {
 			next.Groups[i].Nodes = s.Replace(g.Nodes)
 		}
 	}
-	next.store(s.From, -l.Sizes.Bytes[s.Group])
-	next.store(s.To, l.Sizes.Bytes[s.Group])
+	next.Sizes.Store(s.From, -l.Sizes.Bytes[s.Group])
+	next.Sizes.Store(s.To, l.Sizes.Bytes[s.Group])
 	return &next
-}
-
-func (l *Layout) store(node string, bytes int64) {
-	if d := l.Sizes.Disks[node]; d.TotalBytes > 0 {
-		d.UsedBytes += bytes
-		l.Sizes.Disks[node] = d
-	}
 }

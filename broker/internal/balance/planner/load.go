@@ -22,7 +22,7 @@ func (m *model) markLoad(bins []*bin) float64 {
 		level, series := b.level(byLoad), b.series()
 		b.over = level > overloaded*scale && series.exceeds(m.samples, (overloaded-noiseMargin)*scale) ||
 			level > mostBalanced*scale && series.exceeds(m.samples, scale)
-		b.under = level < underloaded*fair && Series{}.plus(-1, series).exceeds(m.samples, -(underloaded+noiseMargin)*fair)
+		b.under = level < underloaded*fair && series.below(m.samples, (underloaded+noiseMargin)*fair)
 	}
 	return scale
 }
@@ -101,7 +101,7 @@ func (m *model) pickBusy(from, to *bin, fair float64) *shard {
 				continue
 			}
 			// A shard that overshoots the fair level would have to be followed by further moves.
-			score := min(s.load/from.weight, margin)
+			score := min(s.rank/from.weight, margin)
 			if low+s.load/to.weight > overloaded*fair {
 				score /= 4
 			}

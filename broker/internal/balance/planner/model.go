@@ -26,6 +26,7 @@ type shard struct {
 	*Shard
 	series Series
 	load   float64 // the mean of series
+	rank   float64 // the load by which it is chosen for a move; see rankShards
 	in     *group
 }
 
@@ -64,12 +65,17 @@ func newModel(in Input, l *layout.Layout) *model {
 			m.nodes = append(m.nodes, &bin{node: n.ID, weight: float64(l.Sizes.Weight(n.ID)), groups: led[n.ID]})
 		}
 	}
-	total, active := activeSamples(in, len(m.nodes))
+	var total Series
+	for i := range in.Shards {
+		total = total.plus(1, in.Shards[i].Load)
+	}
+	active := activeSamples(total, in.Samples, len(m.nodes))
+	continuous := !in.Intermittent && len(active) > 0 && active[len(active)-1] == len(active)-1
 	if len(active) < minSamples {
-		m.measuring, active = in.Samples == 0 || slices.Contains(active, 0), nil
+		m.measuring, active = in.Samples == 0 || continuous, nil
 	}
 	m.samples = len(active)
-	m.filling = m.busy() && m.samples < Window && active[m.samples-1] == m.samples-1
+	m.filling = m.busy() && m.samples < Window && continuous
 	for i := range in.Shards {
 		s := &shard{Shard: &in.Shards[i]}
 		for j, sample := range active {

@@ -42,6 +42,11 @@ type Input struct {
 	Shards []Shard // by ID
 	// Samples is how many entries of each Shard.Load have been measured.
 	Samples int
+	// BeforeMove is how many of the samples, the oldest ones, began before the last move ended.
+	BeforeMove int
+	// Intermittent is set if the samples are long ones, because the traffic has pauses. Plans do not
+	// wait for more of those.
+	Intermittent bool
 	// KeepLeaders and KeepReplicas rule out moving leaders for load, and replicas for space.
 	KeepLeaders, KeepReplicas bool
 }
@@ -64,6 +69,7 @@ const (
 	Indivisible // the busy shards are too few, or their load is too unsteady
 	NoGroup     // a node cannot get a group to lead
 	NoSpace     // no replica fits elsewhere
+	Bursts      // the traffic is uneven, but has not lasted or recurred enough for a move
 )
 
 // Plan lists moves in the order in which they are made. Each list assumes the earlier ones.
@@ -100,6 +106,7 @@ func Make(in Input) Plan {
 	if m.busy() && settled && !in.KeepLeaders {
 		p.Steps = m.moveLeaders()
 	}
+	m.rankShards()
 	m.even(m.nodes)
 	for _, n := range m.nodes {
 		m.even(n.split())
@@ -111,15 +118,18 @@ func Make(in Input) Plan {
 	}
 	p.Hot = m.hotShards()
 	p.Obstacle, p.Node = m.obstacle(len(p.Hot) > 0)
+	if p.Obstacle == None && len(p.Steps)+len(p.Shards) == 0 {
+		p.Obstacle, p.Node = m.confirm(in)
+	}
 	return p
 }
 
 // predict fills in Expected, and returns the layout for which shards should be placed. That leaves out
-// long copies, for which shards do not wait.
+// slow steps, for which shards do not wait.
 func (p *Plan) predict(l *layout.Layout) *layout.Layout {
 	for len(p.Expected) < maxSteps {
 		step, ok := l.NextReplica()
-		if !ok || l.Copies(step) {
+		if !ok || l.Slow(step) {
 			if step, ok = l.NextLeader(nil); !ok {
 				break
 			}

@@ -47,16 +47,27 @@ func (s Series) exceeds(n int, limit float64) bool {
 	return mean-limit > 3*math.Sqrt(Window/float64(n))*standardError
 }
 
-// activeSamples returns the cluster's load and the indexes of the samples that had real traffic.
-func activeSamples(in Input, nodes int) (total Series, active []int) {
-	for i := range in.Shards {
-		total = total.plus(1, in.Shards[i].Load)
-	}
-	floor := max(quietLoad*float64(max(1, nodes)), total.Mean(in.Samples)/10)
-	for i, load := range total[:in.Samples] {
+// below is the counterpart of exceeds.
+func (s Series) below(n int, limit float64) bool { return Series{}.plus(-1, s).exceeds(n, -limit) }
+
+// Lasting reports whether enough samples of a cluster's total load had traffic to plan by them.
+func Lasting(total Series, samples, nodes int) bool {
+	return len(activeSamples(total, samples, nodes)) >= minSamples
+}
+
+// Recurring reports whether a cluster's total load is more than one burst, which may straddle two samples.
+func Recurring(total Series, samples, nodes int) bool {
+	active := activeSamples(total, samples, nodes)
+	return len(active) > 0 && active[len(active)-1]-active[0] > 1
+}
+
+// activeSamples returns the indexes of the samples that had real traffic.
+func activeSamples(total Series, samples, nodes int) (active []int) {
+	floor := max(quietLoad*float64(max(1, nodes)), total.Mean(samples)/10)
+	for i, load := range total[:samples] {
 		if load >= floor {
 			active = append(active, i)
 		}
 	}
-	return total, active
+	return active
 }

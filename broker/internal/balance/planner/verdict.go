@@ -31,9 +31,8 @@ func (m *model) obstacle(hot bool) (Obstacle, string) {
 	if m.busy() {
 		of = byLoad
 	}
-	nodes, fair := ascending(m.nodes, of), fairLevel(m.nodes, of)
-	low, high := nodes[0], nodes[len(nodes)-1]
-	if high.level(of) <= mostBalanced*fair && low.level(of) >= leastBalanced*fair {
+	low, high, balanced := m.extremes(of)
+	if balanced {
 		return None, ""
 	}
 	if hot {
@@ -55,4 +54,33 @@ func (m *model) obstacle(hot bool) (Obstacle, string) {
 		return Indivisible, high.node
 	}
 	return None, "" // there are too few shards, or their usual traffic calls for these counts
+}
+
+// extremes returns the lowest and the highest node, and whether both are within the bounds of balance.
+func (m *model) extremes(of measure) (low, high *bin, balanced bool) {
+	nodes, fair := ascending(m.nodes, of), fairLevel(m.nodes, of)
+	low, high = nodes[0], nodes[len(nodes)-1]
+	return low, high, high.level(of) <= mostBalanced*fair && low.level(of) >= leastBalanced*fair
+}
+
+// confirm checks a model that looks balanced against the plain traffic since the last move. The model
+// discounts bursts, and the samples by which moves were chosen always make those moves look right.
+func (m *model) confirm(in Input) (Obstacle, string) {
+	samples, moved := in.Samples, m.busy() && in.BeforeMove > 0
+	if moved {
+		samples -= in.BeforeMove
+	}
+	traffic := map[*group]float64{}
+	for _, s := range m.shards {
+		traffic[s.in] += s.Load.Mean(samples)
+	}
+	byTraffic := func(g *group) float64 { return traffic[g] }
+	quiet := fairLevel(m.nodes, byTraffic)*totalWeight(m.nodes) < quietLoad*float64(len(m.nodes))
+	switch _, high, balanced := m.extremes(byTraffic); {
+	case moved && (samples < minSamples || !balanced):
+		return TooFewSamples, ""
+	case !balanced && !quiet:
+		return Bursts, high.node
+	}
+	return None, ""
 }
