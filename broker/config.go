@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"runtime/metrics"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/coalesce"
@@ -157,13 +158,20 @@ const (
 )
 
 // DefaultGroupsPerNode returns how many write pipelines suit this machine: one for up to two cores,
-// and otherwise one for every four cores, from two to eight.
+// and otherwise one for every four cores, from two to four, as far as the runtime's heap limit allows.
 func DefaultGroupsPerNode() int {
-	cores := runtime.GOMAXPROCS(0) // which follows the quota of a container
+	limit := []metrics.Sample{{Name: "/gc/gomemlimit:bytes"}}
+	metrics.Read(limit)
+	return groupsFor(runtime.GOMAXPROCS(0), limit[0].Value.Uint64()) // both follow a container's limits
+}
+
+// groupsFor is cautious, because groups can be added later but never removed.
+func groupsFor(cores int, heap uint64) int {
+	const heapPerGroup = 160 * mib // two groups with the default heap
 	if cores <= 2 {
 		return 1
 	}
-	return min(max(cores/4, 2), 8)
+	return min(max(cores/4, 2), int(min(max(heap/heapPerGroup, 1), 4)))
 }
 
 func (c Config) withDefaults() Config {

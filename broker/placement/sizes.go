@@ -19,7 +19,7 @@ type Sizes struct {
 // Disk is the file system of a node.
 type Disk struct {
 	UsedBytes, TotalBytes int64 // zero if its space is unknown or does not limit the node
-	Full bool // the node rejects writes
+	Full                  bool  // the node rejects writes
 }
 
 const (

@@ -96,3 +96,68 @@ func TestBalanceSeparatesBusyShardsAndNamesHotOnes(t *testing.T) {
 		clusterPrints(t, "shardId-000000000000 of stream a has 50.0% of the load", "status")
 	})
 }
+
+func TestBalanceSpreadsPeriodicFlushes(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		startDev(t, t.TempDir(), "--nodes", "3", "--quotas", "off", "--log-level", "error")
+		mustRun(t, "cluster balance off", "cluster balance")
+		for i := range 9 {
+			name := "s" + strconv.Itoa(i)
+			mustRun(t, "stream create --shards 1 "+name, "cluster move "+name+" 0 "+strconv.Itoa(1+i/3))
+		}
+		mustRun(t, "cluster balance on")
+		record := strings.Repeat("x", 600<<10) + "\n"
+		for flush := range 13 {
+			for _, name := range []string{"s0", "s1", "s2"} {
+				must(t, record, "put", name, "--random-key")
+			}
+			time.Sleep(30 * time.Second)
+			if v := balancePlan(t); flush > 0 && v.State == "balanced" {
+				t.Fatalf("balanced after flush %d, before any move can have been confirmed: %+v", flush, v)
+			}
+		}
+		for _, n := range balancePlan(t).Nodes {
+			if n.Share > 0.4 {
+				t.Errorf("a node leads more than one of three busy shards: %+v", n)
+			}
+		}
+	})
+}
+
+func TestOnlyOperatorsBalanceAndTheSwitchIsRestored(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		start := func(dir, localOperators string) *running {
+			n := startNodeCommand(t, dir, "server", "--peer", testnet.Addr(t), "--bootstrap-expect", "1", "--replication", "1",
+				"--groups-per-node", "2", "--auth", "strict", "--local-operators", localOperators, "--log-level", "error")
+			setenv(t, "RUNNEL_ENDPOINT", n.addr)
+			return n
+		}
+		n, backup, restored := start(t.TempDir(), "on"), t.TempDir(), t.TempDir()
+		user, operator := newAWSUser(t, n, ""), newAWSUser(t, n, "", "--operator")
+		n.stop()
+		n = start(n.dir, "off")
+		user.expect("stream create s --shards 1", cli.ExitOK)
+		for _, command := range []string{"cluster balance --dry-run", "cluster balance off", "cluster move s 0 2"} {
+			user.expect(command, cli.ExitFailed, "operator")
+			operator.expect(command, cli.ExitOK)
+		}
+		user.expect("cluster balance on", cli.ExitFailed, "operator")
+		operator.expect("backup "+backup, cli.ExitOK)
+		n.stop()
+		mustRun(t, "restore "+backup+" --data-dir "+restored)
+		operator = newAWSUser(t, start(restored, "on"), "", "--operator")
+		operator.expect("cluster balance --dry-run --output json", cli.ExitOK, `"enabled": false`)
+		operator.expect("cluster balance on", cli.ExitOK)
+		operator.expect("cluster balance --dry-run --output json", cli.ExitOK, `"enabled": true`)
+	})
+}
+
+func TestServerRejectsTooManyGroups(t *testing.T) {
+	t.Parallel()
+	o := call(t, "", "server", "--data-dir", t.TempDir(), "--bootstrap-expect", "113", "--groups-per-node", "32")
+	if o.code != cli.ExitUsage || !strings.Contains(o.err, "makes 3616 groups, but the limit is 3584") {
+		t.Errorf("%+v", o)
+	}
+}

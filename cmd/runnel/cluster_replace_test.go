@@ -36,7 +36,7 @@ func TestClusterReplaceWaitsForTheNewNode(t *testing.T) {
 		}()
 		<-waiting.written
 		addr := testnet.Addr(t)
-		runNodeCommand(t, t.TempDir(), "server", "--peer", addr, "--join", old.Peer, "--log-level", "error")
+		runNodeCommand(t, t.TempDir(), "server", "--peer", addr, "--groups-per-node", "1", "--join", old.Peer, "--log-level", "error")
 		if c := <-code; c != cli.ExitOK || !strings.Contains(out.String(), "has been replaced and removed") {
 			t.Fatalf("replace: code %d, %q", c, out.String())
 		}

@@ -124,7 +124,7 @@ func TestClusterReplacesANode(t *testing.T) {
 		leaves := gone.ID
 
 		addr := testnet.Addr(t)
-		runNodeCommand(t, t.TempDir(), "server", "--peer", addr, "--quotas", "off", "--log-level", "error")
+		runNodeCommand(t, t.TempDir(), "server", "--peer", addr, "--groups-per-node", "1", "--quotas", "off", "--log-level", "error")
 		var o outcome
 		testenv.Eventually(t, "the new node listens", func() bool {
 			o = call(t, "", "cluster", "add", addr)

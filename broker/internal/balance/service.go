@@ -34,7 +34,7 @@ type Service struct {
 	latest atomic.Pointer[Report] // nil unless this node leads the metadata
 	moved  atomic.Uint64
 
-	mu      sync.Mutex
+	mu        sync.Mutex
 	histories histories
 	// The planner moves no leader and no replica, respectively, before these times.
 	keepLeadersUntil, keepReplicasUntil time.Time

@@ -25,7 +25,7 @@ type Server struct {
 	Replication   int
 	ReplaceAfter  time.Duration
 	SnapshotRate  int // MiB/s
-	GroupsPerNode int // 0 follows the cores
+	GroupsPerNode int // 0 follows the cores and the memory
 }
 
 // Settings are the settings that fill d.
@@ -58,13 +58,17 @@ func (d *Server) Settings() *Settings {
 		Parse: Int(&d.SnapshotRate, 1, 1<<14),
 	})
 	s.Add(Setting{
-		Name: "groups-per-node", Usage: "`COUNT` of Raft groups of shards that this node leads, which also sets its share of the load; 0 chooses 1 to 8 by the number of cores", Default: "0",
+		Name: "groups-per-node", Usage: "`COUNT` of Raft groups of shards that this node leads, which also sets its share of the load; 0 chooses 1 to 4 by cores and memory", Default: "0",
 		Parse: Int(&d.GroupsPerNode, 0, 32),
 	})
 	s.Check(func() error { return distinct(append(d.listeners(), listener{"peer", d.Peer})) })
 	s.Check(d.sound)
 	return s
 }
+
+// maxShardGroups is where the controller stops adding groups of shards. The default of --groups-per-node
+// cannot reach it.
+const maxShardGroups = 3584
 
 func (d *Server) sound() error {
 	var faults []error
@@ -73,6 +77,10 @@ func (d *Server) sound() error {
 	}
 	if given := d.PeerCA != ""; given != (d.PeerCert != "") || given != (d.PeerKey != "") {
 		faults = append(faults, errors.New("--peer-ca, --peer-cert and --peer-key must be set together"))
+	}
+	if groups := d.Expect * d.GroupsPerNode; groups > maxShardGroups {
+		faults = append(faults, fmt.Errorf("--bootstrap-expect %d with --groups-per-node %d makes %d groups, but the limit is %d; lower one of them",
+			d.Expect, d.GroupsPerNode, groups, maxShardGroups))
 	}
 	if d.Expect > 1 && len(d.Join) == 0 {
 		faults = append(faults, fmt.Errorf("--bootstrap-expect %d requires --join with the peer addresses of the other nodes", d.Expect))

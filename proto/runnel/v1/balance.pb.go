@@ -156,7 +156,7 @@ func (x *GetBalanceResponse) GetPlannedMoves() uint32 {
 	return 0
 }
 
-// PutRate is the traffic of puts over the last minute.
+// PutRate is the traffic of puts over the last minute, or up to twelve if it has long pauses.
 type PutRate struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	BytesPerSecond   float64                `protobuf:"fixed64,1,opt,name=bytes_per_second,json=bytesPerSecond,proto3" json:"bytes_per_second,omitempty"`
