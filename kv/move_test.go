@@ -251,8 +251,12 @@ func TestTheOldCopyStaysWhileAReplicaLacksTheNewOne(t *testing.T) {
 		if items, err := ReadOffline(p.Disk, old, "p"); err != nil || len(items) != 1 || p.groupOf("p") == old {
 			t.Errorf("the old group has %v, %v", items, err)
 		}
+		revision := commit(t, p, put("k", "new"))
+		wantError(t, p.CheckReplicated(t.Context(), "p", revision), stream.CodeUnavailable, "is down or lags")
 		w.Net.Heal()
 		check(t, eventually("drop the spare copy", w.noSpareCopies))
+		check(t, p.CheckReplicated(t.Context(), "p", revision))
+		wantError(t, p.CheckReplicated(t.Context(), "p", revision+1), stream.CodeUnavailable, "is down or lags")
 	})
 }
 
@@ -295,5 +299,30 @@ func TestATableFromBeforeTheMoveIsRepaired(t *testing.T) {
 			t.Errorf("got %+v, want revision %d", item, revision)
 		}
 		check(t, eventually("drop the spare copy", w.noSpareCopies))
+	})
+}
+
+func TestALostSlotRaisesAnAlarmAndOthersStillMove(t *testing.T) {
+	inWorld(t, &world{size: 3, kv: Config{groups: 1}}, func(t *testing.T, w *world) {
+		p := w.at(0)
+		commit(t, p, put("k", "v"))
+		for i, op := range []slots.Op{slots.Fence, slots.Drop} {
+			step := mover.Step{Group: p.groupOf("p"), Command: slots.Command{Op: op, Slot: rowform.SlotOf("p"), Epoch: uint64(100 + i)}}
+			_, err := atLeader(t.Context(), p.Store, step.Group, mover.CallStep, step)
+			check(t, err)
+		}
+		for _, name := range []Partition{"work/1", "work/2"} {
+			_, err := p.Commit(t.Context(), name, put("k", "v"))
+			check(t, err)
+		}
+		_, err := p.Get(t.Context(), "p", []byte("k"))
+		time.Sleep(10 * time.Second)
+		if groups := p.cluster.Groups(kindID); len(groups) != 3 || p.groupOf("work/1") == p.groupOf("work/2") {
+			t.Errorf("the other partitions have not spread over the groups %v", groups)
+		}
+		if alarms := fmt.Sprint(w.metadataLeader(t).cluster.Health().Conditions()); !strings.Contains(alarms, fmt.Sprintf("slots [%d]", rowform.SlotOf("p"))) {
+			t.Errorf("got the alarms %s", alarms)
+		}
+		wantError(t, err, stream.CodeUnavailable, "no key-value group serves")
 	})
 }

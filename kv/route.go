@@ -50,7 +50,9 @@ func follow[T any](ctx context.Context, s *Store, p Partition, f func(group uint
 		}
 		pause := retry.Backoff(2*time.Millisecond, 100*time.Millisecond, attempt)
 		if waited += pause; waited > moveWait || !retry.Sleep(ctx, pause) {
-			return result, stream.Errorf(stream.CodeUnavailable, "partition %s is moving between key-value groups; nothing was applied", p)
+			return result, stream.Errorf(stream.CodeUnavailable,
+				"no key-value group serves partition %s (slot %d), so nothing was applied; if this lasts, run `runnel cluster status` for the cause",
+				p, rowform.SlotOf(p))
 		}
 	}
 }

@@ -61,12 +61,21 @@ func (s *Store) servePage(ctx context.Context, req mover.PageRequest) (slots.Pag
 	})
 }
 
+// CheckReplicated returns an error unless every replica of a partition applies one of its revisions within
+// a moment, so that a recovery from any of them keeps it. It needs format version 6.
+func (s *Store) CheckReplicated(ctx context.Context, p Partition, revision uint64) error {
+	return s.mover.CheckReplicated(ctx, rowform.SlotOf(p), revision)
+}
+
 func (s *Store) serveApplied(_ context.Context, o mover.Opening) (bool, error) {
 	if o.Slot >= rowform.Slots || s.table().Group(o.Slot) != o.Group {
 		return false, nil
 	}
 	if r, err := s.replica(o.Group); err == nil {
 		state := r.slot(o.Slot)
+		if o.Revision > 0 && (state.Phase != rowform.Serving || r.machine.revision.Load() < o.Revision) {
+			return false, nil
+		}
 		return state.Complete() && state.Opened >= o.Epoch, nil
 	}
 	return !slices.Contains(s.cluster.Topology().Replicas(o.Group), s.cluster.NodeID()), nil

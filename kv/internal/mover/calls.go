@@ -44,6 +44,8 @@ type Opening struct {
 	slots.Route
 
 	Epoch uint64 `json:"epoch"`
+	// Revision, if set, also says that the group serves the slot and has reached that revision.
+	Revision uint64 `json:"revision,omitempty"`
 }
 
 // Report is what a group has, by slot.

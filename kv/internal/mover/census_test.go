@@ -40,6 +40,7 @@ func TestEachFamilySpreadsEvenlyWithFewMoves(t *testing.T) {
 			}
 			moved[to.Slot] = true
 			c.reports[to.Group].Partitions[to.Slot] = c.reports[c.table.Group(to.Slot)].Partitions[to.Slot]
+			c.reports[to.Group].Slots[to.Slot] = rowform.Slot{Phase: rowform.Serving}
 			c.table, _ = c.table.Next(c.nextEpoch(), to)
 		}
 		for prefix, n := range sizes {

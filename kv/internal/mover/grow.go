@@ -15,7 +15,7 @@ import (
 // gives it replicas, and balances the leaders.
 func (m *Mover) grow(ctx context.Context, groups []uint32) (added bool, err error) {
 	t := m.cluster.Topology()
-	nodes := slices.DeleteFunc(slices.Clone(t.Nodes), func(n metadata.Node) bool { return n.State != metadata.NodeActive })
+	nodes := activeNodes(t)
 	if len(nodes) <= len(groups) || len(groups) >= rowform.Slots {
 		return false, nil
 	}
@@ -44,4 +44,8 @@ func (m *Mover) grow(ctx context.Context, groups []uint32) (added bool, err erro
 	m.faultPoint(fault.KVGrown)
 	m.cluster.Logger().Info("added a key-value group", "group", next.Group, "home", next.Home)
 	return true, nil
+}
+
+func activeNodes(t *metadata.Topology) []metadata.Node {
+	return slices.DeleteFunc(slices.Clone(t.Nodes), func(n metadata.Node) bool { return n.State != metadata.NodeActive })
 }

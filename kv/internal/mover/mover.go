@@ -15,10 +15,12 @@ package mover
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv/internal/slots"
@@ -47,6 +49,7 @@ const balanceOff = "cluster/balance-off"
 type Mover struct {
 	cluster *cluster.Cluster
 	kind    uint8
+	alarm   atomic.Pointer[health.Condition] // set on the metadata leader while slots are lost
 
 	// Only Run uses these.
 	checked bool // a round found nothing to repair since this node became the metadata leader
@@ -60,7 +63,9 @@ type rest struct {
 
 // New returns a mover for the groups of a kind.
 func New(c *cluster.Cluster, kind uint8) *Mover {
-	return &Mover{cluster: c, kind: kind, resting: map[uint32]rest{}}
+	m := &Mover{cluster: c, kind: kind, resting: map[uint32]rest{}}
+	c.Health().Add(m.conditions)
+	return m
 }
 
 // Run works whenever this node leads the metadata, until ctx ends. Without spread, it only repairs.
@@ -83,6 +88,7 @@ func (m *Mover) round(ctx context.Context, spread bool) (pause time.Duration, er
 	c, table := m.cluster, m.table()
 	if !c.LeadsMetadata() || table.InitialGroups() == 0 || c.Topology().Version < metadata.VersionRepair {
 		m.checked = false
+		m.reportLost(nil)
 		return pollPause, nil
 	}
 	groups := c.Groups(m.kind)

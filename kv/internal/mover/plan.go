@@ -23,6 +23,9 @@ func (c census) bestMove(allowed func(slot uint32) bool) (best slots.Route, ok b
 	for slot := range uint32(rowform.Slots) {
 		from := c.table.Group(slot)
 		moving := c.reports[from].Partitions[slot]
+		if !c.state(from, slot).Complete() { // it is lost
+			continue
+		}
 		// A move could overwrite the spare copy of the last one.
 		if len(moving) == 0 || !allowed(slot) || len(c.others(from, slot)) > 0 {
 			continue

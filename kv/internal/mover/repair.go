@@ -3,7 +3,6 @@ package mover
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/runnel-io/runnel/cluster"
@@ -23,10 +22,13 @@ func (r *repairs) add(op slots.Op, group, slot uint32) {
 	r.steps = append(r.steps, Step{group, slots.Command{Op: op, Slot: slot}})
 }
 
-// repair cleans up after moves. If it returns false and nil, every group has responded, and every slot is
-// served by the group in the table and by no other.
+// repair cleans up after moves. If it returns false and nil, every group has responded, and every slot that
+// is not lost is served by the group in the table and by no other.
 func (m *Mover) repair(ctx context.Context, c census) (changed bool, err error) {
 	r := c.repairs()
+	if c.missing == nil {
+		m.reportLost(r.lost)
+	}
 	if len(r.steps) == 0 { // dropping is not urgent, and a silent node makes it slow
 		silent := map[string]bool{}
 		for _, spare := range r.spare {
@@ -34,9 +36,6 @@ func (m *Mover) repair(ctx context.Context, c census) (changed bool, err error) 
 				r.add(slots.Drop, spare.Group, spare.Slot)
 			}
 		}
-	}
-	if len(r.steps) == 0 && len(r.lost) > 0 {
-		return false, fmt.Errorf("the recovered replicas have no complete copy of slots %v, whose partitions stay unavailable; restore a backup", r.lost)
 	}
 	if len(r.steps) == 0 {
 		return false, c.missing
@@ -111,7 +110,7 @@ func (c census) owner(slot uint32) uint32 {
 // then, a recovery from a lagging replica would need that copy.
 func (m *Mover) mayDrop(ctx context.Context, c census, spare slots.Route, silent map[string]bool) bool {
 	owner := slots.Route{Slot: spare.Slot, Group: c.table.Group(spare.Slot)}
-	opening := Opening{owner, c.state(owner.Group, owner.Slot).Opened}
+	opening := Opening{Route: owner, Epoch: c.state(owner.Group, owner.Slot).Opened}
 	t := m.cluster.Topology()
 	for _, node := range slices.Concat(t.Replicas(owner.Group), t.Replicas(spare.Group)) {
 		if silent[node] {
