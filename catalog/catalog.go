@@ -17,8 +17,10 @@ import (
 	"context"
 	"encoding/json"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/catalog/internal/partrows"
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/lib/retry"
@@ -52,10 +54,15 @@ type Config struct {
 }
 
 // Catalog is used by any number of goroutines.
-type Catalog struct{ cfg Config }
+type Catalog struct {
+	cfg Config
+
+	sweeping sync.Mutex
+	orphans  map[partrows.ID]time.Time // when Sweep first found these rows without a table
+}
 
 // New returns a Catalog.
-func New(cfg Config) *Catalog { return &Catalog{cfg} }
+func New(cfg Config) *Catalog { return &Catalog{cfg: cfg} }
 
 // format is the version of what is in documents; see docs/format/catalog.md.
 const format = 1
@@ -104,6 +111,12 @@ func exactly(kind string, of stream.Realm, names ...string) string {
 		b.WriteString("/" + escape.Replace(name))
 	}
 	return b.String()
+}
+
+// rowsID identifies the rows of the table in a document.
+func rowsID(document string, table *history) partrows.ID {
+	account, _, _ := strings.Cut(strings.TrimPrefix(document, allTables), "/")
+	return partrows.ID{Account: account, Table: table.ID}
 }
 
 // ARN is that of a table, without one of a database, and without that of the whole catalogue.
@@ -227,7 +240,7 @@ func (c *Catalog) removeDocument(ctx context.Context, name string) error {
 		return nil
 	})
 	if err == nil && table != nil {
-		_ = c.dropRows(ctx, table.ID) // the table is gone either way, and Sweep tries again
+		_ = c.dropRows(ctx, rowsID(name, table)) // the table is gone either way, and Sweep tries again
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/runnel-io/runnel/catalog/internal/partrows"
 	"github.com/runnel-io/runnel/internal/lib/lists"
@@ -43,8 +44,14 @@ func (c *Catalog) migrateTable(ctx context.Context, pagePrefix string) error {
 		return err
 	}
 	if found.Table != nil && strings.EqualFold(found.Table.ID, id) { // names of documents have it in lower case
-		set := PartitionSet{catalog: c, id: found.Table.ID, pagePrefix: pagePrefix}
-		if rows, err := set.forWriting(ctx); err != nil || rows == nil {
+		set := PartitionSet{catalog: c, id: rowsID(allTables+name, found.Table), pagePrefix: pagePrefix}
+		rows, err := set.forWriting(ctx)
+		if err != nil || rows == nil {
+			return err
+		}
+		// "recover --unsafe" may keep any one replica, which needs the pages unless it has the rows.
+		partition, revision := rows.LastImport()
+		if err := c.cfg.Rows.CheckReplicated(ctx, partition, revision); err != nil {
 			return err
 		}
 		if err := c.cfg.Rows.AwaitBackup(ctx); err != nil { // it could have neither rows nor pages
@@ -55,31 +62,42 @@ func (c *Catalog) migrateTable(ctx context.Context, pagePrefix string) error {
 }
 
 // Sweep deletes the rows of tables that no longer exist. They remain after an interrupted deletion, a
-// write that raced with one, or the restore of a backup that did.
+// write that raced with one, or the restore of a backup that did. A table that is being created has rows
+// too, so Sweep deletes only those that an earlier call found at least orphanGrace ago.
 func (c *Catalog) Sweep(ctx context.Context) error {
 	if enabled, err := c.rowsEnabled(ctx); err != nil || !enabled {
 		return err
 	}
-	// A table exists before its rows and its ID is never reused, so the rows must be listed first.
-	orphans, err := partrows.IDs(ctx, c.cfg.Rows)
-	if err != nil || len(orphans) == 0 {
+	c.sweeping.Lock()
+	defer c.sweeping.Unlock()
+	ids, err := partrows.IDs(ctx, c.cfg.Rows)
+	if err != nil || len(ids) == 0 {
 		return err
 	}
+	now, exists := c.cfg.Now(), map[string]bool{}
 	err = c.below(ctx, allTables, func(one *content) {
 		if one.Table != nil {
-			delete(orphans, one.Table.ID)
+			exists[one.Table.ID] = true
 		}
 	})
 	if err != nil {
 		return err
 	}
-	for id := range orphans {
-		err = cmp.Or(err, c.dropRows(ctx, id))
+	orphans := map[partrows.ID]time.Time{}
+	for _, id := range ids {
+		if exists[id.Table] {
+			continue
+		}
+		orphans[id] = cmp.Or(c.orphans[id], now)
+		if now.Sub(orphans[id]) >= orphanGrace {
+			err = cmp.Or(err, c.dropRows(ctx, id))
+		}
 	}
+	c.orphans = orphans
 	return err
 }
 
-func (c *Catalog) dropRows(ctx context.Context, id string) error {
+func (c *Catalog) dropRows(ctx context.Context, id partrows.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	rows, err := c.openRows(ctx, id)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/catalog/internal/partrows"
+	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -14,7 +15,7 @@ import (
 //  1. The first writer, or Migrate, copies the pages in order. Each transaction also advances the
 //     table's progress, so any number of nodes can help, or resume after a crash.
 //  2. The last transaction sets the progress to inRows. Until then, readers use the pages.
-//  3. Migrate deletes the pages.
+//  3. Migrate deletes the pages, once every replica has the rows.
 //
 // Nothing locks the pages. Instead, a caller that has used them checks afterwards that they were
 // still valid, and otherwise repeats its work on the rows. No step needs room for documents.
@@ -34,9 +35,19 @@ type RowStore interface {
 	partrows.Store
 	// Enabled reports whether rows may be used. Once any node has seen true, all do.
 	Enabled(ctx context.Context) (bool, error)
-	// AwaitBackup returns when no backup is choosing its snapshots. A backup takes rows and documents
-	// at different moments. One that has anything written after the call has all rows written before it.
+	// AwaitBackup implements Catalog.AwaitBackup.
 	AwaitBackup(ctx context.Context) error
+	// CheckReplicated returns an error unless every replica of a partition has applied a revision.
+	CheckReplicated(ctx context.Context, p kv.Partition, revision uint64) error
+}
+
+// AwaitBackup returns when no backup is choosing its snapshots, which it takes at different moments. A
+// backup that has anything written after the call has all rows written before it. It fails only if ctx ends.
+func (c *Catalog) AwaitBackup(ctx context.Context) error {
+	if c.cfg.Rows == nil {
+		return nil
+	}
+	return c.cfg.Rows.AwaitBackup(ctx)
 }
 
 func (c *Catalog) rowsEnabled(ctx context.Context) (bool, error) {
@@ -47,7 +58,7 @@ func (c *Catalog) rowsEnabled(ctx context.Context) (bool, error) {
 }
 
 // openRows returns the rows of a table, or nil if rows are not enabled.
-func (c *Catalog) openRows(ctx context.Context, id string) (*partrows.Table, error) {
+func (c *Catalog) openRows(ctx context.Context, id partrows.ID) (*partrows.Table, error) {
 	if enabled, err := c.rowsEnabled(ctx); err != nil || !enabled {
 		return nil, err
 	}

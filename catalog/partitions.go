@@ -85,6 +85,15 @@ func (c *Catalog) AddPartition(ctx context.Context, of stream.Realm, database, t
 	if err != nil {
 		return err
 	}
+	if err := s.ensure(ctx, values, location); err != nil {
+		return err
+	}
+	// The caller records its progress next. A backup that has that must also have the partition, even if
+	// another caller has just added it.
+	return c.AwaitBackup(ctx)
+}
+
+func (s *PartitionSet) ensure(ctx context.Context, values []string, location string) error {
 	if found, err := s.getOne(ctx, values); err != nil || found != nil {
 		return err
 	}
@@ -93,15 +102,11 @@ func (c *Catalog) AddPartition(ctx context.Context, of stream.Realm, database, t
 			return err
 		}
 	}
-	err = single(s.create(ctx, []Partition{{Values: values, StorageDescriptor: &StorageDescriptor{Location: location}}}))
-	if err != nil && stream.CodeOf(err) != stream.CodeInUse {
-		return err
-	}
-	if c.cfg.Rows == nil {
+	err := single(s.create(ctx, []Partition{{Values: values, StorageDescriptor: &StorageDescriptor{Location: location}}}))
+	if stream.CodeOf(err) == stream.CodeInUse {
 		return nil
 	}
-	// The caller records its progress next. A backup that has that must also have the partition.
-	return c.cfg.Rows.AwaitBackup(ctx)
+	return err
 }
 
 // projected reports whether queries compute the table's partitions and ignore the registered ones.

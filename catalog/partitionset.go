@@ -19,7 +19,7 @@ type PartitionSet struct {
 	Table Table // the latest version when the set was opened
 
 	catalog    *Catalog
-	id         string
+	id         partrows.ID
 	pagePrefix string
 }
 
@@ -34,7 +34,8 @@ func (c *Catalog) OpenPartitions(ctx context.Context, of stream.Realm, database,
 
 func (c *Catalog) partitionSet(of stream.Realm, database string, h *history) *PartitionSet {
 	t := h.table(database, h.latest())
-	return &PartitionSet{Table: t, catalog: c, id: h.ID, pagePrefix: place(partitions, of, database, t.Name, h.ID) + "/"}
+	id := partrows.ID{Account: of.Account, Table: h.ID}
+	return &PartitionSet{Table: t, catalog: c, id: id, pagePrefix: place(partitions, of, database, t.Name, h.ID) + "/"}
 }
 
 // PartitionQuery selects partitions. The zero value selects all.

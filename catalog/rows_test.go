@@ -32,6 +32,7 @@ type fixture struct {
 	t *testing.T
 
 	enabled, backup bool
+	lagging         bool         // a replica of the rows
 	scanned         atomic.Int64 // rows
 	step            func() error // runs before and after each write, and each listing of documents
 }
@@ -54,6 +55,13 @@ func (f *fixture) AwaitBackup(context.Context) error {
 		return errInjected
 	}
 	return nil
+}
+
+func (f *fixture) CheckReplicated(ctx context.Context, p kv.Partition, revision uint64) error {
+	if f.lagging {
+		return errInjected
+	}
+	return f.Store.CheckReplicated(ctx, p, revision)
 }
 
 func (f *fixture) around(call func() error) error {
@@ -278,14 +286,18 @@ func TestMigrationOvertakesEveryStep(t *testing.T) {
 	})
 }
 
-func TestPagesStayDuringABackup(t *testing.T) {
+func TestPagesStayForABackupOrALaggingReplica(t *testing.T) {
 	simulate(t, func(ctx context.Context, f *fixture) {
 		f.inPages()
 		must(f.t, f.c.Migrate(ctx))
 		f.expectStored(3, 0)
 		f.enabled, f.backup = true, true
 		want(f.t, f.c.Migrate(ctx), stream.CodeUnavailable)
-		want(f.t, f.c.AddPartition(ctx, home, "web", "clicks", []string{"4"}, ""), stream.CodeUnavailable)
+		for range 2 { // the second caller finds the row
+			want(f.t, f.c.AddPartition(ctx, home, "web", "clicks", []string{"4"}, ""), stream.CodeUnavailable)
+		}
+		f.backup, f.lagging = false, true
+		want(f.t, f.c.Migrate(ctx), stream.CodeUnavailable)
 		f.expectStored(3, 1)
 	})
 }
@@ -337,6 +349,9 @@ func TestRowsGoWithTheirTable(t *testing.T) {
 		must(f.t, single(old.create(ctx, []Partition{{Values: []string{"2"}}}))) // a writer that missed the deletion
 		f.add("3")
 		f.expect(old, "2")
+		f.c.cfg.Now = time.Now
+		must(f.t, f.c.Sweep(ctx))
+		f.c.cfg.Now = func() time.Time { return time.Now().Add(orphanGrace) }
 		must(f.t, f.c.Sweep(ctx))
 		f.expectStored(0, 1)
 		f.expect(current, "3")

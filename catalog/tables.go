@@ -85,21 +85,34 @@ func (c *Catalog) CreateTable(ctx context.Context, of stream.Realm, database str
 
 // CreateIndexedTable creates a table that has partition indexes.
 func (c *Catalog) CreateIndexedTable(ctx context.Context, of stream.Realm, database string, in TableInput, indexes []PartitionIndex) error {
-	if err := checkTable(&in); err != nil {
+	h, err := c.newTable(ctx, of, database, in, indexes)
+	if err != nil {
 		return err
+	}
+	return c.publish(ctx, of, database, h)
+}
+
+// newTable checks a definition and gives it an ID. It writes nothing.
+func (c *Catalog) newTable(ctx context.Context, of stream.Realm, database string, in TableInput, indexes []PartitionIndex) (*history, error) {
+	if err := checkTable(&in); err != nil {
+		return nil, err
 	}
 	if err := checkIndexes(indexes, in.PartitionKeys); err != nil {
-		return err
+		return nil, err
 	}
 	if _, err := c.Database(ctx, of, database); err != nil {
-		return err
+		return nil, err
 	}
-	return c.change(ctx, place(tables, of, database, in.Name), func(now *content) error {
+	ms := c.cfg.Now().UnixMilli()
+	return &history{ID: c.cfg.NewID(), CreateTime: ms, Versions: []edition{{UpdateTime: ms, TableInput: in}}, Indexes: indexes}, nil
+}
+
+func (c *Catalog) publish(ctx context.Context, of stream.Realm, database string, h *history) error {
+	return c.change(ctx, place(tables, of, database, h.latest().Name), func(now *content) error {
 		if now.Table != nil {
 			return stream.Errorf(stream.CodeInUse, "Table already exists.")
 		}
-		ms := c.cfg.Now().UnixMilli()
-		now.Table = &history{ID: c.cfg.NewID(), CreateTime: ms, Versions: []edition{{UpdateTime: ms, TableInput: in}}, Indexes: indexes}
+		now.Table = h
 		return nil
 	})
 }
@@ -150,7 +163,10 @@ func (s *PartitionSet) unpartitioned(ctx context.Context) error {
 	if some {
 		err = stream.Errorf(stream.CodeInvalidArgument, "The partition keys of table %s cannot change while it has partitions.", s.Table.Name)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return s.catalog.AwaitBackup(ctx) // it could have the new keys with partitions that were just deleted
 }
 
 func noTable(name string) error {

@@ -116,7 +116,9 @@ func (l *landing) Put(ctx context.Context, o destination.Object) error {
 	if err := l.Store.Put(ctx, o); err != nil {
 		return err
 	}
-	l.converter.tables.Landed(ctx, l.converter.cfg.Database, l.converter.cfg.Table, l.bucket, o.Name)
+	if !l.converter.tables.Landed(ctx, l.converter.cfg.Database, l.converter.cfg.Table, l.bucket, o.Name) {
+		return ctx.Err() // an interrupted call may have recorded nothing, so the put must be repeated
+	}
 	return nil
 }
 

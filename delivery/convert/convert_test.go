@@ -169,6 +169,11 @@ func TestLanded(t *testing.T) {
 	if !slices.Equal(s.landed, []string{"db.events lake day=1", "db.events lake day=1", "db.events lake day=2", "db.events lake day=2"}) {
 		t.Errorf("landed: %q", s.landed)
 	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := to.Put(ctx, destination.Object{Name: "unknown", Write: func(io.Writer) error { return nil }}); !errors.Is(err, context.Canceled) {
+		t.Errorf("a put whose registration was interrupted returned %v", err)
+	}
 }
 
 // A table that is not there, or is none, fails nothing for good: somebody may correct it.

@@ -12,9 +12,7 @@ import (
 )
 
 const (
-	backupPoll = 100 * time.Millisecond
-	// backupTimeout keeps a backup that was killed during its freeze from holding up delivery.
-	backupTimeout = 30 * time.Second
+	backupPoll = 250 * time.Millisecond
 	// clockSkew is how far this node's clock may be ahead of the one by which a backup's freeze expires.
 	clockSkew = time.Minute
 )
@@ -37,16 +35,18 @@ func (r rows) Enabled(ctx context.Context) (bool, error) {
 	return finalized(r.cluster), err
 }
 
+// AwaitBackup needs no timeout, because the freeze of a backup that was killed expires.
 func (r rows) AwaitBackup(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
-	defer cancel()
-	if err := r.cluster.ReadBarrier(ctx); err != nil {
-		return err
-	}
-	for r.cluster.Metadata().Frozen(r.now().Add(-clockSkew).UnixMilli()) {
+	for r.cluster.ReadBarrier(ctx) != nil || r.pinning() {
 		if !retry.Sleep(ctx, backupPoll) {
 			return stream.Wrap(stream.CodeUnavailable, ctx.Err(), "wait for a backup to take its snapshots")
 		}
 	}
 	return nil
+}
+
+// pinning reports whether a backup could miss rows that are written now.
+func (r rows) pinning() bool {
+	meta := r.cluster.Metadata()
+	return finalized(r.cluster) && meta.Frozen(max(meta.TimeMs(), r.now().Add(-clockSkew).UnixMilli()))
 }

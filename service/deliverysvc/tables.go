@@ -39,6 +39,8 @@ func (t tables) Landed(ctx context.Context, database, table, bucket, name string
 	err := file.register(ctx, t.all)
 	if err != nil {
 		t.backlog.add(ctx, file, err)
+		// A backup with the next checkpoint must have the backlog's row. If ctx ends, there is no checkpoint.
+		_ = t.all.AwaitBackup(ctx)
 	}
 	return err == nil
 }

@@ -6,12 +6,12 @@
 package partrows
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/partkey"
 	"github.com/runnel-io/runnel/kv"
@@ -26,13 +26,16 @@ type Store interface {
 }
 
 const (
-	// buckets is the number of kv partitions that the tables are spread over. It is part of the
-	// format. One for each table would leave no way to list them.
+	// buckets is the number of kv partitions that the accounts are spread over. It is part of the format.
+	// An account's tables share one, so that their transactions can keep its size exact.
 	buckets = 64
 
-	statePrefix = "s/"
-	rowPrefix   = "p/"
-	// counterSuffixBytes follow the key of a state row in that of a counter.
+	statePrefix   = "s/"
+	rowPrefix     = "p/"
+	accountPrefix = "a/"
+	// sizeSuffix follows the key of a state row in that of the table's size.
+	sizeSuffix = "b"
+	// counterSuffixBytes follow it in the key of a shape's counter.
 	counterSuffixBytes = 3
 )
 
@@ -40,29 +43,38 @@ func bucket(n uint32) kv.Partition { return kv.Partition(fmt.Sprintf("catalog/%0
 
 var errDropped = stream.Errorf(stream.CodeNotFound, "The table was deleted during the operation.")
 
+// ID identifies the rows of a table. Its fields have no slashes.
+type ID struct{ Account, Table string }
+
 // Table is the rows of one table. Its state is that of the time when it was opened.
 type Table struct {
 	// Progress is what the last Import recorded, or 0.
 	Progress byte
 
+	id        ID
 	store     Store
 	partition kv.Partition
 	state     kv.Condition
-	prefix    []byte // of the partitions' keys; has no spare capacity
+	prefix    []byte  // of the partitions' keys; has no spare capacity
+	size      kv.Item // the counter of the partitions' bytes
 	count     int64
 	shapes    map[int]partkey.Shapes
 }
 
 // Open reads the state of the table with an ID. It writes nothing.
-func Open(ctx context.Context, store Store, id string) (*Table, error) {
+func Open(ctx context.Context, store Store, id ID) (*Table, error) {
+	name := id.Account + "/" + id.Table + "/"
 	t := &Table{
-		store: store, partition: bucket(crc32.ChecksumIEEE([]byte(id))), shapes: map[int]partkey.Shapes{},
-		state: kv.Condition{Key: []byte(statePrefix + id + "/")}, prefix: slices.Clip([]byte(rowPrefix + id + "/")),
+		id: id, store: store, partition: bucket(crc32.ChecksumIEEE([]byte(id.Account))), shapes: map[int]partkey.Shapes{},
+		state: kv.Condition{Key: []byte(statePrefix + name)}, prefix: slices.Clip([]byte(rowPrefix + name)),
+		size: kv.Item{Key: []byte(statePrefix + name + sizeSuffix)},
 	}
 	err := eachItem(ctx, store, t.partition, t.state.Key, func(item kv.Item) error {
 		switch suffix := item.Key[len(t.state.Key):]; {
 		case len(suffix) == 0 && len(item.Value) == 1:
 			t.state.Revision, t.Progress = item.Revision, item.Value[0]
+		case string(suffix) == sizeSuffix:
+			t.size = item
 		case len(suffix) != counterSuffixBytes:
 			return stream.Errorf(stream.CodeCorrupt, "the catalog row %q has an unknown format", item.Key)
 		case item.Counter() > 0:
@@ -82,22 +94,39 @@ func (t *Table) counterKey(key int, shape partkey.Shape) []byte {
 	return append(binary.BigEndian.AppendUint16(slices.Clip(t.state.Key), uint16(key)), byte(shape))
 }
 
-// Drop removes all rows of the table at once.
+// accountKey returns the key of the sum of the sizes of the account's tables.
+func (t *Table) accountKey() []byte { return []byte(accountPrefix + t.id.Account) }
+
+// LastImport returns the transaction that recorded Progress.
+func (t *Table) LastImport() (p kv.Partition, revision uint64) { return t.partition, t.state.Revision }
+
+// Drop removes all rows of the table at once, and gives their space back to the account.
 func (t *Table) Drop(ctx context.Context) error {
-	if t.state.Revision == 0 {
-		return nil
+	for now := t; now.state.Revision != 0; {
+		_, err := t.store.Commit(ctx, t.partition, kv.Txn{
+			If:           []kv.Condition{{Key: now.size.Key, Revision: now.size.Revision}},
+			DeleteRanges: []kv.Range{kv.Prefix(t.state.Key), kv.Prefix(t.prefix)},
+			Add:          []kv.Add{{Key: t.accountKey(), Delta: -now.size.Counter()}},
+		})
+		if !isConflict(err) {
+			return err
+		}
+		if now, err = Open(ctx, t.store, t.id); err != nil {
+			return err
+		}
 	}
-	_, err := t.store.Commit(ctx, t.partition, kv.Txn{DeleteRanges: []kv.Range{kv.Prefix(t.state.Key), kv.Prefix(t.prefix)}})
-	return err
+	return nil
 }
 
-// IDs returns the set of tables that have rows.
-func IDs(ctx context.Context, store Store) (map[string]bool, error) {
-	ids := map[string]bool{}
+// IDs returns the tables that have rows.
+func IDs(ctx context.Context, store Store) ([]ID, error) {
+	var ids []ID
 	for n := range uint32(buckets) {
 		err := eachItem(ctx, store, bucket(n), []byte(statePrefix), func(item kv.Item) error {
-			id, _, _ := bytes.Cut(item.Key[len(statePrefix):], []byte("/"))
-			ids[string(id)] = true
+			account, rest, _ := strings.Cut(string(item.Key[len(statePrefix):]), "/")
+			if table, suffix, _ := strings.Cut(rest, "/"); suffix == "" {
+				ids = append(ids, ID{account, table})
+			}
 			return nil
 		})
 		if err != nil {

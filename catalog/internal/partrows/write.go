@@ -14,6 +14,10 @@ const (
 	maxValuesBytes = 16_000
 	maxDataBytes   = 512 << 10
 
+	// MaxAccountBytes limits the keys and data of an account's partitions, which share the disks with the
+	// streams. Concurrent writers can overshoot it by one batch each.
+	MaxAccountBytes = 4 << 30
+
 	// A batch ends when it has reached one of these sizes.
 	batchItems = 500
 	batchBytes = 512 << 10
@@ -35,7 +39,9 @@ type batch struct {
 	kv.Txn
 	table    *Table
 	counters map[string]int // indexes in Add, by key
-	growth   int64
+	growth   int64          // in partitions
+	bytes    int64          // the growth in bytes
+	room     int64          // the bytes that the account had left
 }
 
 func (t *Table) newBatch() *batch {
@@ -55,10 +61,31 @@ func (b *batch) count(values []string, delta int64) {
 	}
 }
 
+func (b *batch) commit(ctx context.Context) error {
+	t := b.table
+	b.Add = append(b.Add, kv.Add{Key: t.size.Key, Delta: b.bytes}, kv.Add{Key: t.accountKey(), Delta: b.bytes})
+	_, err := t.store.Commit(ctx, t.partition, b.Txn)
+	return err
+}
+
+// sizeOf returns what a row counts against MaxAccountBytes.
+func sizeOf(key, data []byte) int64 {
+	if len(data) == 0 {
+		return 0
+	}
+	return int64(len(key) + len(data))
+}
+
 // replace adds the change of an item to a row, or its deletion if the row has no data.
 func (b *batch) replace(old kv.Item, row Row) error {
 	if err := row.Check(); err != nil {
 		return err
+	}
+	bytes := sizeOf(old.Key, row.Data) - sizeOf(old.Key, old.Value)
+	if bytes > 0 && b.bytes+bytes > b.room {
+		return stream.Errorf(stream.CodeLimitExceeded,
+			"The partitions of account %s have reached their limit of %d GiB; delete partitions or tables, which keeps their files.",
+			b.table.id.Account, MaxAccountBytes>>30)
 	}
 	switch exists := old.Revision != 0; {
 	case row.Data == nil && exists:
@@ -69,6 +96,7 @@ func (b *batch) replace(old kv.Item, row Row) error {
 		}
 		b.count(row.Values, 1)
 	}
+	b.bytes += bytes
 	b.If = append(b.If, kv.Condition{Key: old.Key, Revision: old.Revision})
 	if row.Data == nil {
 		b.Delete = append(b.Delete, old.Key)
@@ -86,9 +114,11 @@ func (t *Table) Import(ctx context.Context, rows []Row, progress byte) error {
 	b.Put = []kv.Put{{Key: t.state.Key, Value: []byte{progress}}}
 	for _, row := range rows {
 		b.count(row.Values, 1)
-		b.Put = append(b.Put, kv.Put{Key: partkey.Append(t.prefix, row.Values), Value: row.Data})
+		key := partkey.Append(t.prefix, row.Values)
+		b.bytes += sizeOf(key, row.Data)
+		b.Put = append(b.Put, kv.Put{Key: key, Value: row.Data})
 	}
-	if _, err := t.store.Commit(ctx, t.partition, b.Txn); !isConflict(err) {
+	if err := b.commit(ctx); !isConflict(err) {
 		return err
 	}
 	return nil
@@ -118,7 +148,12 @@ func (t *Table) editBatch(ctx context.Context, which [][]string, failed []error,
 	if err != nil {
 		return 0, err
 	}
+	used, err := t.store.Lookup(ctx, t.partition, [][]byte{t.accountKey()})
+	if err != nil {
+		return 0, err
+	}
 	b, written := t.newBatch(), map[string]bool{}
+	b.room = MaxAccountBytes - used[0].Counter()
 	// A partition that is named again starts the next batch, which sees this one's change.
 	for size := 0; n < len(items) && size < batchBytes && !written[string(items[n].Key)]; n++ {
 		data, err := change(n, items[n].Value)
@@ -131,7 +166,7 @@ func (t *Table) editBatch(ctx context.Context, which [][]string, failed []error,
 		}
 	}
 	if len(written) > 0 {
-		if _, err := t.store.Commit(ctx, t.partition, b.Txn); err != nil {
+		if err := b.commit(ctx); err != nil {
 			return 0, err
 		}
 	}

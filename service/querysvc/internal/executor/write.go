@@ -50,10 +50,7 @@ func (r *run) createTableAs(ctx context.Context, st *ddl.CreateTable) error {
 // publish creates a table and its partitions. After an error it drops the table if this statement
 // created it, which the error of an interrupted call does not tell.
 func (r *run) publish(ctx context.Context, name ddl.Name, t *catalog.TableInput, partitions []catalog.Partition) error {
-	err := r.store.Create(ctx, name, t)
-	if err == nil {
-		err = r.store.Register(ctx, name, partitions)
-	}
+	err := r.store.Create(ctx, name, t, partitions...)
 	if err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 		defer cancel()

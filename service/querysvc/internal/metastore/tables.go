@@ -69,17 +69,22 @@ func (s *Store) CheckNew(ctx context.Context, n ddl.Name) (catalog.Database, err
 func taken(n ddl.Name) error { return stream.Errorf(stream.CodeInUse, "table %s already exists", n) }
 
 // Create creates a table or view.
-func (s *Store) Create(ctx context.Context, n ddl.Name, t *catalog.TableInput) error {
+func (s *Store) Create(ctx context.Context, n ddl.Name, t *catalog.TableInput, partitions ...catalog.Partition) error {
 	n = s.Qualify(n)
 	if err := s.may("CreateTable", n); err != nil {
 		return err
 	}
-	err := s.Catalog.CreateTable(ctx, s.Realm, n.Database, *t)
+	if len(partitions) > 0 {
+		if err := s.MayRegister(n); err != nil {
+			return err
+		}
+	}
+	err := s.Catalog.CreateTableWithPartitions(ctx, s.Realm, n.Database, *t, partitions)
 	if missing(err) && n.Database == DefaultDatabase {
 		if err := s.createDatabase(ctx, &ddl.CreateDatabase{Database: catalog.DatabaseInput{Name: n.Database}, IfNotExists: true}); err != nil {
 			return err
 		}
-		err = s.Catalog.CreateTable(ctx, s.Realm, n.Database, *t)
+		err = s.Catalog.CreateTableWithPartitions(ctx, s.Realm, n.Database, *t, partitions)
 	}
 	if exists(err) {
 		return taken(n)
