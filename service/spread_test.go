@@ -6,11 +6,15 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
@@ -18,12 +22,15 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 
-// spreadWork is six SQL applications that copy the stream "s" into a stream each, with a queue on each of those.
+// spreadNodes is the cluster's final size. The store grows from the fifth node on.
+var spreadNodes = testenv.Size(5, 6)
+
+// spreadWork is a SQL application for each node. They copy the stream "s" into a stream each, with a queue on each of those.
 type spreadWork struct {
 	t        *testing.T
 	c        *client.Client
 	puts     int
-	received [6]map[string]int // how often each queue has delivered a record
+	received []map[string]int // how often each queue has delivered a record
 }
 
 func (w *spreadWork) create(n *testNode) {
@@ -46,11 +53,11 @@ func (w *spreadWork) create(n *testNode) {
 		})
 		must(w.t, err)
 	}
-	// Queues get one of 16 partitions at random, so six nodes may need more than six queues.
+	// Queues get one of 16 partitions at random, so there may have to be more queues than nodes.
 	w.run(time.Second)
-	for i := 0; len(w.queuePartitions(n.Node)) < 6; i++ {
+	for i := 0; len(w.queuePartitions(n.Node)) < spreadNodes; i++ {
 		name := fmt.Sprint("extra", i)
-		n.expect(n.target("Kinesis_20131202.CreateQueue", "1.1", fmt.Sprintf(`{"QueueName": %q, "StreamConfigurationList": [{"StreamARN": "%sw%d"}]}`, name, arn, i%6)), 200, "")
+		n.expect(n.target("Kinesis_20131202.CreateQueue", "1.1", fmt.Sprintf(`{"QueueName": %q, "StreamConfigurationList": [{"StreamARN": "%sw%d"}]}`, name, arn, i%spreadNodes)), 200, "")
 		w.run(time.Second)
 		_, err := w.c.Queues().ReceiveQueueRecords(w.t.Context(), &runnelv1.ReceiveQueueRecordsRequest{Queue: name, Limit: 1, WaitMs: 1000})
 		must(w.t, err)
@@ -114,26 +121,49 @@ func (w *spreadWork) busyNodes(nodes []*testcluster.Node) (sql, queues int) {
 func TestExistingWorkSpreadsOverNewNodes(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
-		limit := func(cfg *node.Config) { cfg.Heap = 512 << 20 }
-		nodes := testcluster.StartCluster(t, 3, limit, func(cfg *node.Config) { cfg.Broker.Supports = metadata.VersionJournal })
+		fenced := make(chan struct{}, 2) // a signal for each table's writer
+		configure := func(cfg *node.Config) {
+			cfg.Heap = 512 << 20
+			cfg.Fault = func(at fault.Point, _ uint32) {
+				if at == fault.KVFenced {
+					wakeWriters(fenced)
+				}
+			}
+		}
+		nodes := testcluster.StartCluster(t, 3, configure, func(cfg *node.Config) { cfg.Broker.Supports = metadata.VersionJournal })
 		first := &testNode{Node: nodes[0], t: t}
 		for i := range nodes {
 			n := nodes[len(nodes)-1-i]
 			n.Stop()
 			n.Restart(first.serveAWS, func(cfg *node.Config) { cfg.Broker.Supports = metadata.VersionRepair })
 		}
-		w := &spreadWork{t: t, c: first.Client(t)}
+		w := &spreadWork{t: t, c: first.Client(t), received: make([]map[string]int, spreadNodes)}
 		w.create(first)
-		for range 3 {
-			nodes = append(nodes, first.StartPeer(limit))
+		newest := &testNode{t: t}
+		for range spreadNodes - 3 {
+			// Without authentication, a node ignores the region in a signature.
+			newest.Node = first.StartPeer(configure, newest.serveAWS, func(cfg *node.Config) { cfg.Auth = auth.Form })
+			nodes = append(nodes, newest.Node)
 		}
-		w.run(10 * time.Second)
+		tables := []*spreadTable{
+			{testNode: newest, region: "us-east-1", partition: "tables/home"},
+			{testNode: newest, region: "eu-west-1", partition: "tables/000000000000/eu-west-1"},
+		}
+		for _, table := range tables {
+			table.create()
+		}
+		w.run(testenv.Size(3*time.Second, 10*time.Second))
 		if groups := first.Broker().Cluster().Groups(kv.Kind.ID); len(groups) != 4 {
 			t.Fatalf("before finalize, the store has the groups %v", groups)
 		}
 		must(t, w.c.Finalize(t.Context(), metadata.VersionRepair))
 		began := time.Now()
-		for sql, queues := 0, 0; sql < 6 || queues < 6; sql, queues = w.busyNodes(nodes) {
+		var writers sync.WaitGroup
+		defer writers.Wait()
+		for _, table := range tables {
+			writers.Go(func() { table.writeUntilMoved(fenced) })
+		}
+		for sql, queues := 0, 0; sql < spreadNodes || queues < spreadNodes; sql, queues = w.busyNodes(nodes) {
 			if time.Since(began) > 2*time.Minute {
 				t.Fatalf("%d nodes run applications, and %d run queues", sql, queues)
 			}
@@ -141,6 +171,10 @@ func TestExistingWorkSpreadsOverNewNodes(t *testing.T) {
 		}
 		t.Logf("the work has spread after %v", time.Since(began))
 		w.run(3 * time.Second)
+		writers.Wait()
+		for _, table := range tables {
+			retry(t, func(ctx context.Context) error { return table.checkChanges(ctx, w.c) })
+		}
 		retry(t, func(context.Context) error {
 			w.receive()
 			for i, seen := range w.received {

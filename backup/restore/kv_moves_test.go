@@ -12,6 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/recovery"
@@ -19,6 +20,7 @@ import (
 )
 
 // The mover stops after each step of a move of partition "p", for a backup and a copy of one node's disk.
+// The small size takes them only just before and just after the decision.
 func TestRestoreAndRecoveryAtEveryStepOfAKVMove(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
@@ -46,27 +48,29 @@ func TestRestoreAndRecoveryAtEveryStepOfAKVMove(t *testing.T) {
 		crowd(t, old.nodes[0].KV())
 
 		results, disks := map[string]func(*node.Config){}, map[fault.Point]*storage.MemFS{}
+		passed := map[fault.Point]bool{}
 		func() {
 			defer close(resume)
-			for disks[fault.KVDropped] == nil {
+			for !passed[fault.KVDropped] {
 				var at fault.Point
 				select {
 				case at = <-reached:
 				case <-time.After(time.Minute):
-					t.Fatalf("the move stopped after %d steps", len(disks))
+					t.Fatalf("the move stopped after %d steps", len(passed))
 				}
-				if place := backup.Dir(t.TempDir()); disks[at] == nil {
+				if place := backup.Dir(t.TempDir()); !passed[at] && testenv.Size(at == fault.KVSealed || at == fault.KVRerouted, true) {
 					m, err := old.hookedBackup(t, place, func(uint32) {})
 					check(t, err)
 					dir, _ := restored(t, place, m)
 					results[fmt.Sprint("restore at ", at)] = func(cfg *node.Config) { cfg.DataDir, cfg.FS = dir, nil }
 					disks[at] = disk.CrashClone(storage.CrashCloneCfg{})
 				}
+				passed[at] = true
 				resume <- struct{}{}
 			}
 		}()
-		if _, now, _ := old.nodes[0].KV().Locate("p"); now == home || len(disks) != 8 {
-			t.Fatalf("after %d steps, the partition is in group %d; it began in %d", len(disks), now, home)
+		if _, now, _ := old.nodes[0].KV().Locate("p"); now == home || len(passed) != 8 {
+			t.Fatalf("after %d steps, the partition is in group %d; it began in %d", len(passed), now, home)
 		}
 		old.stop(t)
 
