@@ -26,6 +26,7 @@ type Group struct {
 	AwaitRepair reread.Await
 
 	freshness followerFreshness
+	stored    storedCache
 }
 
 // Get returns this node's replica of a group, or nil if it has none or the group is of another kind.
