@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/runnel-io/runnel/raftlog/internal/idle"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 )
 
@@ -18,6 +19,7 @@ const maxUnapplied = 32 << 20
 // was, which only entries of another leader can cut off.
 type backlog struct {
 	*logstore.Log
+	pacer              *idle.Pacer // may be nil
 	committed, applied func() uint64
 	// fed is up to where the state machine has had entries; nil: nowhere. The library gets these only to send
 	// them, and the transport fills in the data of those that it does send.
@@ -49,6 +51,7 @@ func (b *backlog) StoreLog(l *raft.Log) error { return b.StoreLogs([]*raft.Log{l
 
 // StoreLogs counts what it stores.
 func (b *backlog) StoreLogs(logs []*raft.Log) error {
+	defer b.pacer.Grew()
 	if err := b.Log.StoreLogs(logs); err != nil {
 		return err
 	}

@@ -77,6 +77,13 @@ func (p *progress) declined(node string) {
 	p.set(node, s)
 }
 
+// awaitsAnswers reports whether a node must respond more often before it is offered leadership again.
+func (p *progress) awaitsAnswers(node string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.peers[node].answers < p.peers[node].again
+}
+
 // least is the entry up to which all of these have the log, 0 if one has not told.
 func (p *progress) least(nodes []string) uint64 {
 	p.mu.Lock()

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/raftlog/internal/idle"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 )
 
@@ -21,6 +22,7 @@ type guarded struct {
 	inbox   *inbox
 	closing *sync.Once
 	peers   *progress
+	pacer   *idle.Pacer                                          // may be nil
 	leads   func(term uint64) bool                               // nil: nothing is sent again
 	synced  func(index uint64) uint64                            // cuts an index to what is on disk here; nil: all is
 	fill    func(entries []*raft.Log, mostBytes int) []*raft.Log // see logstore.Log.Fill; nil: all are whole
@@ -96,6 +98,9 @@ func (g guarded) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *ra
 		args.LeaderCommitIndex = g.synced(args.LeaderCommitIndex)
 	}
 	last, heartbeat := args.PrevLogEntry+uint64(len(args.Entries)), args.PrevLogEntry == 0 && len(args.Entries) == 0
+	if !heartbeat && len(args.Entries) == 0 && args.LeaderCommitIndex == last && !g.peers.awaitsAnswers(string(id)) {
+		g.pacer.Hold(string(id), last, g.inbox.stop)
+	}
 	request := g.peers.requests.Add(1)
 	if err := g.insist(id, to, args, resp, heartbeat); err != nil {
 		return err
@@ -105,6 +110,7 @@ func (g guarded) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *ra
 	}
 	if resp != nil && resp.Success && !heartbeat {
 		g.peers.answered(string(id), last)
+		g.pacer.Accepted(string(id), args.LeaderCommitIndex)
 	}
 	return nil
 }
