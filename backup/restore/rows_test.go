@@ -193,6 +193,9 @@ func kindsInSource(t *testing.T) []string {
 	state := regexp.MustCompile(`key\.(MetaState|GroupState)\((?:[\w.]+, )?(?:fmt\.Sprintf\()?("?\w+)`)
 	for dir, source := range packages {
 		for _, m := range state.FindAllStringSubmatch(source, -1) {
+			if dir == "node/recovery" && m[2] == "k" {
+				continue // it only looks for the row that each kind of group writes
+			}
 			if m[2] != "table" || dir != "broker/internal/tierstate" { // a parameter; its values also appear as constants
 				named(m[1], source, m[2])
 			}

@@ -97,14 +97,14 @@ func (m *Machine) changeKey(c *ChangeKey) *stream.Error {
 
 // fields omits the ID, which is in the key of the row.
 func (k *AccessKey) fields(f *codec) {
-	f.string(&k.Secret)
-	f.string(&k.SessionToken)
-	f.string(&k.Account)
-	f.bool(&k.Disabled)
-	f.strings(&k.Policies)
-	f.time(&k.CreatedMs)
-	f.time(&k.ExpiresMs)
-	f.string(&k.Note)
+	f.String(&k.Secret)
+	f.String(&k.SessionToken)
+	f.String(&k.Account)
+	f.Bool(&k.Disabled)
+	f.Strings(&k.Policies)
+	f.Time(&k.CreatedMs)
+	f.Time(&k.ExpiresMs)
+	f.String(&k.Note)
 }
 
 func decodeAccessKey(id string, b []byte) (*AccessKey, error) {

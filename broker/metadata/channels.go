@@ -1,9 +1,6 @@
 package metadata
 
-import (
-	"github.com/runnel-io/runnel/broker/metadata/internal/rejection"
-	"github.com/runnel-io/runnel/stream"
-)
+import "github.com/runnel-io/runnel/stream"
 
 // A channel is a delivery stream whose name stream.IsChannel knows: it takes its records from an
 // ON_DEMAND stream, which stays as long as the channel does.
@@ -50,7 +47,7 @@ func (m *Machine) likeDelivery(name string) (n int) {
 }
 
 func errTooManyChannels(a Account, d *Delivery) *stream.Error {
-	a, name := rejection.Owner(a, d.Source)
+	a, name := a.of(d.Source)
 	to := "bucket"
 	if d.ToTable {
 		to = "table"
@@ -59,7 +56,7 @@ func errTooManyChannels(a Account, d *Delivery) *stream.Error {
 }
 
 func errHasChannel(a Account, name, channel string) *stream.Error {
-	_, channel = rejection.Owner(a, channel)
-	a, name = rejection.Owner(a, name)
+	_, channel = a.of(channel)
+	a, name = a.of(name)
 	return stream.Errorf(stream.CodeInUse, "Stream %s under account %s has the channel %s, which must be deleted first.", name, a.ID, channel)
 }

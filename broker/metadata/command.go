@@ -25,15 +25,15 @@ type Limits struct {
 }
 
 func (l *Limits) fields(f *codec) {
-	f.uint32(&l.Shards)
-	f.uint32(&l.Creating)
-	f.uint32(&l.ScalesPerDay)
-	f.uint32(&l.OnDemand)
-	f.uint32(&l.SwitchesPerDay)
-	f.uint32(&l.RekeysPerDay)
-	f.uint32(&l.Consumers)
-	f.uint32(&l.ConsumersCommitted)
-	f.uint32(&l.ConsumersCreating)
+	f.Uint32(&l.Shards)
+	f.Uint32(&l.Creating)
+	f.Uint32(&l.ScalesPerDay)
+	f.Uint32(&l.OnDemand)
+	f.Uint32(&l.SwitchesPerDay)
+	f.Uint32(&l.RekeysPerDay)
+	f.Uint32(&l.Consumers)
+	f.Uint32(&l.ConsumersCommitted)
+	f.Uint32(&l.ConsumersCreating)
 }
 
 // Init founds the cluster: data groups 1..Groups, none of them bootstrapped
@@ -45,9 +45,9 @@ type Init struct {
 }
 
 func (c *Init) fields(f *codec) {
-	f.array(c.Cluster[:])
-	f.uint32(&c.Groups)
-	f.array(c.Key[:])
+	f.Array(c.Cluster[:])
+	f.Uint32(&c.Groups)
+	f.Array(c.Key[:])
 }
 
 // GroupReady says that a data group has been bootstrapped by its home, "" being a
@@ -58,8 +58,8 @@ type GroupReady struct {
 }
 
 func (c *GroupReady) fields(f *codec) {
-	f.uint32(&c.Group)
-	f.string(&c.Home)
+	f.Uint32(&c.Group)
+	f.String(&c.Home)
 }
 
 // RotateKey makes Key the current key of tokens if ID is the next one; the
@@ -67,8 +67,8 @@ func (c *GroupReady) fields(f *codec) {
 type RotateKey struct{ Key stream.TokenKey }
 
 func (c *RotateKey) fields(f *codec) {
-	f.uint32(&c.Key.ID)
-	f.array(c.Key.Secret[:])
+	f.Uint32(&c.Key.ID)
+	f.Array(c.Key.Secret[:])
 }
 
 // CreateStream makes a stream CREATING with even shards, one for each of Groups.
@@ -82,10 +82,10 @@ type CreateStream struct {
 }
 
 func (c *CreateStream) fields(f *codec) {
-	f.string(&c.Name)
-	f.uint32(&c.RetentionHours)
-	f.uint32s(&c.Groups)
-	f.time(&c.DueMs)
+	f.String(&c.Name)
+	f.Uint32(&c.RetentionHours)
+	f.Uint32s(&c.Groups)
+	f.Time(&c.DueMs)
 	c.Limits.fields(f)
 	c.Settings.fields(f)
 }
@@ -99,9 +99,9 @@ type DeleteStream struct {
 }
 
 func (c *DeleteStream) fields(f *codec) {
-	f.string(&c.Name)
-	f.bool(&c.EnforceConsumers)
-	f.time(&c.DueMs)
+	f.String(&c.Name)
+	f.Bool(&c.EnforceConsumers)
+	f.Time(&c.DueMs)
 }
 
 // SplitShard plans two children and makes the stream UPDATING.
@@ -115,12 +115,12 @@ type SplitShard struct {
 }
 
 func (c *SplitShard) fields(f *codec) {
-	f.string(&c.Name)
-	f.uint32(&c.Shard)
-	f.hashKey(&c.At)
-	f.uint32(&c.Groups[0])
-	f.uint32(&c.Groups[1])
-	f.time(&c.DueMs)
+	f.String(&c.Name)
+	f.Uint32(&c.Shard)
+	f.HashKey(&c.At)
+	f.Uint32(&c.Groups[0])
+	f.Uint32(&c.Groups[1])
+	f.Time(&c.DueMs)
 	c.Limits.fields(f)
 }
 
@@ -133,11 +133,11 @@ type MergeShards struct {
 }
 
 func (c *MergeShards) fields(f *codec) {
-	f.string(&c.Name)
-	f.uint32(&c.Shard)
-	f.uint32(&c.Adjacent)
-	f.uint32(&c.Group)
-	f.time(&c.DueMs)
+	f.String(&c.Name)
+	f.Uint32(&c.Shard)
+	f.Uint32(&c.Adjacent)
+	f.Uint32(&c.Group)
+	f.Time(&c.DueMs)
 }
 
 // UpdateShardCount makes the stream UPDATING; rounds are planned afterwards.
@@ -150,9 +150,9 @@ type UpdateShardCount struct {
 }
 
 func (c *UpdateShardCount) fields(f *codec) {
-	f.string(&c.Name)
-	f.uint32(&c.Target)
-	f.time(&c.DueMs)
+	f.String(&c.Name)
+	f.Uint32(&c.Target)
+	f.Time(&c.DueMs)
 	c.Limits.fields(f)
 }
 
@@ -170,11 +170,11 @@ type SetRetention struct {
 }
 
 func (c *SetRetention) fields(f *codec) {
-	f.string(&c.Name)
-	f.uint32(&c.Hours)
-	f.bool(&c.MayIncrease)
-	f.bool(&c.MayDecrease)
-	f.time(&c.DueMs)
+	f.String(&c.Name)
+	f.Uint32(&c.Hours)
+	f.Bool(&c.MayIncrease)
+	f.Bool(&c.MayDecrease)
+	f.Time(&c.DueMs)
 }
 
 // RetentionAnswer is the answer of SetRetention.
@@ -185,10 +185,10 @@ type RetentionAnswer struct {
 
 func (f *codec) children(v *[]Child) {
 	list(f, v, 35, func(c *Child) {
-		f.hashRange(&c.Range)
-		f.uint32(&c.Parent)
-		f.optionalIndex(&c.Adjacent)
-		f.uint32(&c.Group)
+		f.HashRange(&c.Range)
+		f.Uint32(&c.Parent)
+		f.OptionalIndex(&c.Adjacent)
+		f.Uint32(&c.Group)
 	})
 }
 
@@ -200,8 +200,8 @@ type PlanRound struct {
 }
 
 func (c *PlanRound) fields(f *codec) {
-	f.streamID(&c.Stream)
-	f.uint32(&c.First)
+	f.StreamID(&c.Stream)
+	f.Uint32(&c.First)
 	f.children(&c.Children)
 }
 
@@ -215,8 +215,8 @@ type Rescale struct {
 }
 
 func (c *Rescale) fields(f *codec) {
-	f.streamID(&c.Stream)
-	f.uint32(&c.First)
+	f.StreamID(&c.Stream)
+	f.Uint32(&c.First)
 	f.children(&c.Children)
 	c.Limits.fields(f)
 }
@@ -236,12 +236,12 @@ type Flip struct {
 }
 
 func (c *Flip) fields(f *codec) {
-	f.streamID(&c.Stream)
-	f.uint32(&c.First)
+	f.StreamID(&c.Stream)
+	f.Uint32(&c.First)
 	list(f, &c.Endings, 3, func(e *Ending) {
-		f.uint32(&e.Shard)
-		f.position(&e.End)
-		f.time(&e.ClosedMs)
+		f.Uint32(&e.Shard)
+		f.Position(&e.End)
+		f.Time(&e.ClosedMs)
 	})
 }
 
@@ -252,8 +252,8 @@ type Opened struct {
 }
 
 func (c *Opened) fields(f *codec) {
-	f.streamID(&c.Stream)
-	f.uint32(&c.First)
+	f.StreamID(&c.Stream)
+	f.Uint32(&c.First)
 }
 
 // RetentionDone says that the data groups keep the stream's records that long.
@@ -263,19 +263,19 @@ type RetentionDone struct {
 }
 
 func (c *RetentionDone) fields(f *codec) {
-	f.streamID(&c.Stream)
-	f.uint32(&c.Hours)
+	f.StreamID(&c.Stream)
+	f.Uint32(&c.Hours)
 }
 
 // Finish ends an operation whose time has come.
 type Finish struct{ Stream stream.StreamID }
 
-func (c *Finish) fields(f *codec) { f.streamID(&c.Stream) }
+func (c *Finish) fields(f *codec) { f.StreamID(&c.Stream) }
 
 // Removed says that the data groups have deleted all shards of a stream.
 type Removed struct{ Stream stream.StreamID }
 
-func (c *Removed) fields(f *codec) { f.streamID(&c.Stream) }
+func (c *Removed) fields(f *codec) { f.StreamID(&c.Stream) }
 
 // Forget drops closed shards whose records have expired and whose groups have
 // deleted them.
@@ -285,8 +285,8 @@ type Forget struct {
 }
 
 func (c *Forget) fields(f *codec) {
-	f.streamID(&c.Stream)
-	f.uint32s(&c.Shards)
+	f.StreamID(&c.Stream)
+	f.Uint32s(&c.Shards)
 }
 
 // SetUp sets how many replicas groups have, and how many data groups there are to be
@@ -300,10 +300,10 @@ type SetUp struct {
 }
 
 func (c *SetUp) fields(f *codec) {
-	f.uint32(&c.Replication)
-	f.uint32(&c.Expect)
-	f.uint32(&c.PerNode)
-	f.time(&c.ReplaceAfterMs)
+	f.Uint32(&c.Replication)
+	f.Uint32(&c.Expect)
+	f.Uint32(&c.PerNode)
+	f.Time(&c.ReplaceAfterMs)
 }
 
 // Join makes a node a member, or takes its addresses and what it supports anew.
@@ -319,8 +319,8 @@ type SetNode struct {
 }
 
 func (c *SetNode) fields(f *codec) {
-	f.string(&c.ID)
-	f.byte((*byte)(&c.State))
+	f.String(&c.ID)
+	f.Byte((*byte)(&c.State))
 }
 
 // Place says which nodes are to hold a data group, which were Was.
@@ -331,9 +331,9 @@ type Place struct {
 }
 
 func (c *Place) fields(f *codec) {
-	f.uint32(&c.Group)
-	f.strings(&c.Was)
-	f.strings(&c.Nodes)
+	f.Uint32(&c.Group)
+	f.Strings(&c.Was)
+	f.Strings(&c.Nodes)
 }
 
 // Grow adds data group number Group, the next one, which Home bootstraps.
@@ -343,8 +343,8 @@ type Grow struct {
 }
 
 func (c *Grow) fields(f *codec) {
-	f.uint32(&c.Group)
-	f.string(&c.Home)
+	f.Uint32(&c.Group)
+	f.String(&c.Home)
 }
 
 // Complete says that a group has these voters, by a committed configuration.
@@ -354,8 +354,8 @@ type Complete struct {
 }
 
 func (c *Complete) fields(f *codec) {
-	f.uint32(&c.Group)
-	f.strings(&c.Voters)
+	f.Uint32(&c.Group)
+	f.Strings(&c.Voters)
 }
 
 // Formed says that every group has its replicas: records may come.
@@ -371,14 +371,14 @@ type Freeze struct {
 }
 
 func (c *Freeze) fields(f *codec) {
-	f.array(c.Token[:])
-	f.time(&c.UntilMs)
+	f.Array(c.Token[:])
+	f.Time(&c.UntilMs)
 }
 
 // Unfreeze ends a freeze. It is refused if the freeze has not held until now.
 type Unfreeze struct{ Token [16]byte }
 
-func (c *Unfreeze) fields(f *codec) { f.array(c.Token[:]) }
+func (c *Unfreeze) fields(f *codec) { f.Array(c.Token[:]) }
 
 // Recover goes on with one node of a cluster whose majority is lost for good: it
 // gets a new identity, all other nodes are removed, and every group is to be on
@@ -389,11 +389,11 @@ type Recover struct {
 }
 
 func (c *Recover) fields(f *codec) {
-	f.array(c.Cluster[:])
-	f.string(&c.Node)
+	f.Array(c.Cluster[:])
+	f.String(&c.Node)
 }
 
 // Finalize raises the version of formats in use. There is no way back.
 type Finalize struct{ Version uint32 }
 
-func (c *Finalize) fields(f *codec) { f.uint32(&c.Version) }
+func (c *Finalize) fields(f *codec) { f.Uint32(&c.Version) }

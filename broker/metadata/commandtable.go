@@ -164,8 +164,8 @@ func specOf(c Command) *commandSpec {
 // Encode returns the log entry of a command. nowMs is the leader's time.
 func Encode(c Command, nowMs int64) []byte {
 	return encode(func(f *codec) {
-		f.byte(&specOf(c).number)
-		f.time(&nowMs)
+		f.Byte(&specOf(c).number)
+		f.Time(&nowMs)
 		c.fields(f)
 	})
 }
@@ -176,8 +176,8 @@ func Decode(b []byte) (c Command, ms int64, err error) {
 	var number byte
 	var spec *commandSpec
 	err = decode(b, "metadata command", func(f *codec) {
-		f.byte(&number)
-		f.time(&ms)
+		f.Byte(&number)
+		f.Time(&ms)
 		if spec = commandTable.byNumber[number]; spec != nil {
 			c = spec.new()
 			c.fields(f)

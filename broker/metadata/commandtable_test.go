@@ -138,9 +138,9 @@ func TestAddedFieldsKeepOlderBytes(t *testing.T) {
 	type value struct{ old, first, second uint32 }
 	fields := func(v *value) func(*codec) {
 		return func(f *codec) {
-			f.uint32(&v.old)
-			f.added(1, &v.first)
-			f.added(2, &v.second)
+			f.Uint32(&v.old)
+			f.Added(1, &v.first)
+			f.Added(2, &v.second)
 		}
 	}
 	for want, v := range map[string]value{"0107": {7, 0, 0}, "01070209": {7, 0, 9}, "010701080209": {7, 8, 9}} {

@@ -46,8 +46,8 @@ func (m *Machine) setCommitment(c *SetCommitment, answer *any) *stream.Error {
 }
 
 func (c *Commitment) fields(f *codec) {
-	f.time(&c.StartedMs)
-	f.time(&c.EndsMs)
+	f.Time(&c.StartedMs)
+	f.Time(&c.EndsMs)
 }
 
 func (c Commitment) encode() []byte { return encode(c.fields) }

@@ -18,8 +18,8 @@ func (c *SetCompression) Bound(int64, Limits) {}
 func (c *SetCompression) subject() string { return c.Name }
 
 func (c *SetCompression) fields(f *codec) {
-	f.string(&c.Name)
-	f.uint32((*uint32)(&c.Compression))
+	f.String(&c.Name)
+	f.Uint32((*uint32)(&c.Compression))
 }
 
 func (m *Machine) setCompression(c *SetCompression) *stream.Error {

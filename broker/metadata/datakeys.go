@@ -44,9 +44,9 @@ type RenewDataKey struct {
 func (c *RenewDataKey) Bound(int64, Limits) {}
 
 func (c *RenewDataKey) fields(f *codec) {
-	f.streamID(&c.Stream)
-	f.uint32(&c.Number)
-	f.blob(&c.Wrapped)
+	f.StreamID(&c.Stream)
+	f.Uint32(&c.Number)
+	f.Blob(&c.Wrapped)
 }
 
 func (m *Machine) renewDataKey(c *RenewDataKey) *stream.Error {
@@ -80,8 +80,8 @@ type Sealed struct {
 }
 
 func (c *Sealed) fields(f *codec) {
-	f.streamID(&c.Stream)
-	f.uint32(&c.Number)
+	f.StreamID(&c.Stream)
+	f.Uint32(&c.Number)
 }
 
 func (m *Machine) sealed(c *Sealed) *stream.Error {
@@ -130,10 +130,10 @@ func (m *Machine) withDataKey(s *Stream, wrapped []byte) []DataKey {
 func (f *codec) dataKeys(v *[]DataKey) {
 	var previous uint32
 	list(f, v, 3, func(k *DataKey) {
-		f.uint32(&k.Number)
-		f.time(&k.SinceMs)
-		f.blob(&k.Wrapped)
-		f.require(k.Number > previous)
+		f.Uint32(&k.Number)
+		f.Time(&k.SinceMs)
+		f.Blob(&k.Wrapped)
+		f.Require(k.Number > previous)
 		previous = k.Number
 	})
 }

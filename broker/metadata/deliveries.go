@@ -223,35 +223,35 @@ func decodeDelivery(name string, b []byte) (*Delivery, error) {
 	d := &Delivery{Name: name}
 	return d, decode(b, fmt.Sprintf("metadata row of delivery stream %q", name), func(f *codec) {
 		d.fields(f)
-		f.require(d.Status >= DeliveryCreating && d.Status <= DeliveryDeleting)
+		f.Require(d.Status >= DeliveryCreating && d.Status <= DeliveryDeleting)
 	})
 }
 
 // fields omits the name, which is in the key of the row.
 func (d *Delivery) fields(f *codec) {
-	f.uint64(&d.ID)
-	f.byte((*byte)(&d.Status))
-	f.string(&d.Source)
+	f.Uint64(&d.ID)
+	f.Byte((*byte)(&d.Status))
+	f.String(&d.Source)
 	marks := d.marks()
-	f.byte(&marks)
-	f.require(marks&^(markOwnSource|markToTable|markKey|markOlder) == 0)
-	if f.decoding {
+	f.Byte(&marks)
+	f.Require(marks&^(markOwnSource|markToTable|markKey|markOlder) == 0)
+	if f.Decoding {
 		d.OwnSource, d.ToTable = marks&markOwnSource != 0, marks&markToTable != 0
 	}
-	f.uint32(&d.Version)
-	f.blob(&d.Definition)
-	f.blob(&d.Previous)
-	f.time(&d.CreatedMs)
-	f.time(&d.ActiveMs)
-	f.time(&d.UpdatedMs)
+	f.Uint32(&d.Version)
+	f.Blob(&d.Definition)
+	f.Blob(&d.Previous)
+	f.Time(&d.CreatedMs)
+	f.Time(&d.ActiveMs)
+	f.Time(&d.UpdatedMs)
 	f.tags(&d.Tags)
 	if marks&markKey != 0 {
-		f.string(&d.KeyID)
+		f.String(&d.KeyID)
 	}
 	if marks&markOlder != 0 {
 		list(f, &d.Older, 2, func(r *Replaced) {
-			f.blob(&r.Definition)
-			f.time(&r.UntilMs)
+			f.Blob(&r.Definition)
+			f.Time(&r.UntilMs)
 		})
 	}
 }

@@ -13,9 +13,9 @@ func (c *CreateDelivery) Bound(int64, Limits) {}
 func (c *CreateDelivery) subject() string { return c.Delivery.Name }
 
 func (c *CreateDelivery) fields(f *codec) {
-	f.string(&c.Delivery.Name)
+	f.String(&c.Delivery.Name)
 	c.Delivery.fields(f)
-	f.uint32(&c.Limit)
+	f.Uint32(&c.Limit)
 }
 
 // UpdateDelivery replaces the definition of an ACTIVE delivery stream, which must be of that
@@ -34,9 +34,9 @@ func (c *UpdateDelivery) Bound(int64, Limits) {}
 func (c *UpdateDelivery) subject() string { return c.Name }
 
 func (c *UpdateDelivery) fields(f *codec) {
-	f.string(&c.Name)
-	f.uint32(&c.Version)
-	f.blob(&c.Definition)
+	f.String(&c.Name)
+	f.Uint32(&c.Version)
+	f.Blob(&c.Definition)
 }
 
 // MoveDelivery has a delivery stream ACTIVE or DELETING, or with 0 gone.
@@ -52,9 +52,9 @@ func (c *MoveDelivery) Bound(int64, Limits) {}
 func (c *MoveDelivery) subject() string { return c.Name }
 
 func (c *MoveDelivery) fields(f *codec) {
-	f.string(&c.Name)
-	f.uint64(&c.ID)
-	f.byte((*byte)(&c.To))
+	f.String(&c.Name)
+	f.Uint64(&c.ID)
+	f.Byte((*byte)(&c.To))
 }
 
 // TagDelivery removes tags of a delivery stream and then sets others.
@@ -70,7 +70,7 @@ func (c *TagDelivery) Bound(int64, Limits) {}
 func (c *TagDelivery) subject() string { return c.Name }
 
 func (c *TagDelivery) fields(f *codec) {
-	f.string(&c.Name)
+	f.String(&c.Name)
 	f.tags(&c.Set)
-	f.strings(&c.Remove)
+	f.Strings(&c.Remove)
 }

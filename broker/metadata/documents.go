@@ -59,9 +59,9 @@ func (c *SetDocument) Bound(int64, Limits) {}
 func (*SetDocument) subject() string { return "" }
 
 func (c *SetDocument) fields(f *codec) {
-	f.string(&c.Name)
-	f.uint32(&c.Version)
-	f.blob(&c.Value)
+	f.String(&c.Name)
+	f.Uint32(&c.Version)
+	f.Blob(&c.Value)
 }
 
 func (m *Machine) setDocument(c *SetDocument) *stream.Error {
@@ -100,9 +100,9 @@ func (m *Machine) setDocument(c *SetDocument) *stream.Error {
 func (d *Document) Row() (k, v []byte) { return key.MetaDocument(d.Name), encode(d.fields) }
 
 func (d *Document) fields(f *codec) {
-	f.uint32(&d.Version)
-	f.time(&d.ChangedMs)
-	f.blob(&d.Value)
+	f.Uint32(&d.Version)
+	f.Time(&d.ChangedMs)
+	f.Blob(&d.Value)
 }
 
 func (d *Document) size() int {

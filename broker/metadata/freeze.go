@@ -57,8 +57,8 @@ func (m *Machine) endFreeze(c *Unfreeze) *stream.Error {
 var errThawed = stream.Errorf(stream.CodeInvalidArgument, "the freeze on stream changes expired before the backup released it; run the backup again")
 
 func (f *freeze) fields(c *codec) {
-	c.array(f.token[:])
-	c.time(&f.untilMs)
+	c.Array(f.token[:])
+	c.Time(&f.untilMs)
 }
 
 func (f freeze) encode() []byte { return encode(f.fields) }

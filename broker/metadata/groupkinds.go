@@ -30,9 +30,9 @@ type AddGroups struct {
 }
 
 func (c *AddGroups) fields(f *codec) {
-	f.byte(&c.Kind)
-	f.uint32(&c.Count)
-	f.strings(&c.Homes)
+	f.Byte(&c.Kind)
+	f.Uint32(&c.Count)
+	f.Strings(&c.Homes)
 }
 
 // GrowKind is Grow for a kind that AddGroups has created.
@@ -43,7 +43,7 @@ type GrowKind struct {
 
 func (c *GrowKind) fields(f *codec) {
 	c.Grow.fields(f)
-	f.byte(&c.Kind)
+	f.Byte(&c.Kind)
 }
 
 // Reroute sets a document that says which group has which data. Unlike SetDocument, it is
@@ -163,9 +163,9 @@ func (m *Machine) checkAddGroups(c *AddGroups) *stream.Error {
 
 func (sets *groupSets) fields(f *codec) {
 	list(f, (*[]groupSet)(sets), 3, func(s *groupSet) {
-		f.byte(&s.kind)
-		f.uint32(&s.first)
-		f.uint32(&s.count)
+		f.Byte(&s.kind)
+		f.Uint32(&s.first)
+		f.Uint32(&s.count)
 	})
 }
 

@@ -16,9 +16,9 @@ func (c *SetMaxRecordSize) Bound(dueMs int64, _ Limits) { c.DueMs = dueMs }
 func (c *SetMaxRecordSize) subject() string { return c.Name }
 
 func (c *SetMaxRecordSize) fields(f *codec) {
-	f.string(&c.Name)
-	f.uint32(&c.KiB)
-	f.time(&c.DueMs)
+	f.String(&c.Name)
+	f.Uint32(&c.KiB)
+	f.Time(&c.DueMs)
 }
 
 func (m *Machine) setMaxRecordSize(c *SetMaxRecordSize) *stream.Error {

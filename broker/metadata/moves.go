@@ -30,17 +30,17 @@ type ShardHistory struct {
 }
 
 func (c *BeginMove) fields(f *codec) {
-	f.streamID(&c.Stream)
+	f.StreamID(&c.Stream)
 	list(f, &c.Moves, 2, func(move *spans.Move) {
-		f.uint32(&move.Shard)
-		f.uint32(&move.To)
+		f.Uint32(&move.Shard)
+		f.Uint32(&move.To)
 	})
 }
 
 func (c *FinishMove) fields(f *codec) {
-	f.streamID(&c.Stream)
+	f.StreamID(&c.Stream)
 	list(f, &c.Shards, 6, func(sh *ShardHistory) {
-		f.uint32(&sh.Shard)
+		f.Uint32(&sh.Shard)
 		f.history(&sh.History)
 	})
 }
@@ -48,10 +48,10 @@ func (c *FinishMove) fields(f *codec) {
 func (c *DropSpans) fields(f *codec) { (*FinishMove)(c).fields(f) }
 
 func (f *codec) history(h **spans.History) {
-	if f.decoding {
-		*h = spans.Read(&f.in)
+	if f.Decoding {
+		*h = spans.Read(&f.In)
 	} else {
-		f.out = (*h).Append(f.out)
+		f.Out = (*h).Append(f.Out)
 	}
 }
 

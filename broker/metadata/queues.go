@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"strings"
 
-	"github.com/runnel-io/runnel/broker/metadata/internal/rejection"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -29,11 +28,11 @@ func (c *SetQueue) Bound(_ int64, l Limits) { c.Limits = l }
 func (c *SetQueue) subject() string { return c.Stream }
 
 func (c *SetQueue) fields(f *codec) {
-	f.string(&c.Document)
-	f.string(&c.Stream)
-	f.streamID(&c.StreamID)
-	f.blob(&c.Old)
-	f.blob(&c.New)
+	f.String(&c.Document)
+	f.String(&c.Stream)
+	f.StreamID(&c.StreamID)
+	f.Blob(&c.Old)
+	f.Blob(&c.New)
 	c.Limits.fields(f)
 }
 
@@ -71,7 +70,7 @@ func (m *Machine) admitQueue(s *Stream, l Limits) *stream.Error {
 	if s.Status != Active && s.Status != Updating {
 		return m.cfg.Account.NotActive(s.Name, s.Status)
 	}
-	if a, name := rejection.Owner(m.cfg.Account, s.Name); s.settings.Mode != OnDemand {
+	if a, name := m.cfg.Account.of(s.Name); s.settings.Mode != OnDemand {
 		return stream.Errorf(stream.CodeInvalidArgument, "Queues require an on-demand stream, but stream %s under account %s is provisioned. "+
 			"Switch it with UpdateStreamMode, or run: runnel stream update %s --mode on-demand", name, a.ID, s.Name)
 	}
@@ -79,7 +78,7 @@ func (m *Machine) admitQueue(s *Stream, l Limits) *stream.Error {
 }
 
 func errHasQueues(a Account, s *Stream) *stream.Error {
-	a, name := rejection.Owner(a, s.Name)
+	a, name := a.of(s.Name)
 	return stream.Errorf(stream.CodeInUse, "Stream %s under account %s has %d queue(s), which must be deleted first.", name, a.ID, s.settings.Queues)
 }
 

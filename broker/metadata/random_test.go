@@ -71,7 +71,7 @@ func TestRandomLives(t *testing.T) {
 				c := &Rescale{Stream: s.ID, First: s.NextShard, Limits: limits}
 				sh := rapid.SampledFrom(s.OpenShards()).Draw(t, "open")
 				if lo, hi, err := sh.Range.Split(sh.Range.Middle()); err == nil {
-					c.Children = append(c.Children, Child{lo, sh.ID.Index, -1, 1}, Child{hi, sh.ID.Index, -1, group(t)})
+					c.Children = append(c.Children, Child{Range: lo, Parent: sh.ID.Index, Adjacent: -1, Group: 1}, Child{Range: hi, Parent: sh.ID.Index, Adjacent: -1, Group: group(t)})
 				}
 				w.do(c)
 			},

@@ -273,5 +273,5 @@ func (m *Machine) opened(c *Opened) *stream.Error {
 
 // atTarget tells whether a change of the shard count has reached its ranges.
 func (s *Stream) atTarget() bool {
-	return s.Op.Kind == OpReshard && shardmap.Reached(s.open, stream.EvenRanges(int(s.Op.Target)))
+	return s.Op.Kind == OpReshard && shardmap.Reached(unwrap(s.open), stream.EvenRanges(int(s.Op.Target)))
 }

@@ -66,7 +66,7 @@ func TestUpdateShardCountBounds(t *testing.T) {
 			t.Fatalf("current %d, want %d", a.Current, before)
 		}
 		w.settle("u")
-		if !shardmap.Reached(w.stream("u").OpenShards(), stream.EvenRanges(int(target))) {
+		if !shardmap.Reached(unwrap(w.stream("u").OpenShards()), stream.EvenRanges(int(target))) {
 			t.Fatalf("target %d is not reached", target)
 		}
 	}
@@ -135,7 +135,7 @@ func TestPlanReachesEvenRanges(t *testing.T) {
 			}
 			open = play(t, open, children, &next)
 		}
-		if !shardmap.Reached(open, target) {
+		if !shardmap.Reached(unwrap(open), target) {
 			t.Fatalf("ended with %d shards", len(open))
 		}
 	})
@@ -196,15 +196,15 @@ func TestRescaling(t *testing.T) {
 	w.create("own", 1)
 	half := stream.EvenRanges(2)
 	quarters := stream.EvenRanges(4)
-	split := &Rescale{Stream: s.ID, First: 2, Children: []Child{{quarters[0], 0, -1, 1}, {quarters[1], 0, -1, 1}}, Limits: Limits{Shards: 3}}
+	split := &Rescale{Stream: s.ID, First: 2, Children: []Child{{Range: quarters[0], Parent: 0, Adjacent: -1, Group: 1}, {Range: quarters[1], Parent: 0, Adjacent: -1, Group: 1}}, Limits: Limits{Shards: 3}}
 	w.refused(split, stream.CodeLimitExceeded)
 	split.Limits.Shards = 4
 	for name, bad := range map[string]*Rescale{
-		"a stream of its owner": {Stream: w.stream("own").ID, First: 1, Children: []Child{{half[0], 0, -1, 1}, {half[1], 0, -1, 1}}},
+		"a stream of its owner": {Stream: w.stream("own").ID, First: 1, Children: []Child{{Range: half[0], Parent: 0, Adjacent: -1, Group: 1}, {Range: half[1], Parent: 0, Adjacent: -1, Group: 1}}},
 		"nothing":               {Stream: s.ID, First: 2},
 		"half of a split":       {Stream: s.ID, First: 2, Children: split.Children[:1]},
 		"an old plan":           {Stream: s.ID, First: 1, Children: split.Children},
-		"no such parent":        {Stream: s.ID, First: 2, Children: []Child{{half[0], 5, -1, 1}}},
+		"no such parent":        {Stream: s.ID, First: 2, Children: []Child{{Range: half[0], Parent: 5, Adjacent: -1, Group: 1}}},
 	} {
 		if text := w.refused(bad, stream.CodeInvalidArgument); !strings.Contains(text, "rescaling") {
 			t.Errorf("%s: %s", name, text)
@@ -217,12 +217,12 @@ func TestRescaling(t *testing.T) {
 	w.refused(&SetMaxRecordSize{Name: "s", KiB: 2048}, stream.CodeUnavailable)
 	w.refused(&SetRetention{Name: "s", Hours: 48, MayIncrease: true}, stream.CodeUnavailable)
 	w.settle("s")
-	w.must(&Rescale{Stream: s.ID, First: 4, Children: []Child{{half[0], 2, 3, 1}}})
+	w.must(&Rescale{Stream: s.ID, First: 4, Children: []Child{{Range: half[0], Parent: 2, Adjacent: 3, Group: 1}}})
 	w.settle("s")
 	if s = w.stream("s"); len(s.OpenShards()) != 2 || s.OpenShards()[0].Range != half[0] {
 		t.Fatalf("%d shards after a merge", len(s.OpenShards()))
 	}
-	w.must(&Rescale{Stream: s.ID, First: 5, Children: []Child{{quarters[0], 4, -1, 1}, {quarters[1], 4, -1, 1}}})
+	w.must(&Rescale{Stream: s.ID, First: 5, Children: []Child{{Range: quarters[0], Parent: 4, Adjacent: -1, Group: 1}, {Range: quarters[1], Parent: 4, Adjacent: -1, Group: 1}}})
 	w.must(&DeleteStream{Name: "s"})
 	w.settle("s")
 	if _, ok := w.m.Stream("s"); ok {

@@ -21,20 +21,20 @@ type system struct {
 func (s system) founded() bool { return s.groups > 0 }
 
 func (s *system) fields(f *codec) {
-	f.time(&s.timeMs)
-	f.streamID(&s.nextStream)
-	f.array(s.cluster[:])
-	f.uint32(&s.groups)
-	f.uint32(&s.founding)
-	if f.decoding && s.groups > 0 && f.in.Require(int(s.groups) <= f.in.Len()) {
+	f.Time(&s.timeMs)
+	f.StreamID(&s.nextStream)
+	f.Array(s.cluster[:])
+	f.Uint32(&s.groups)
+	f.Uint32(&s.founding)
+	if f.Decoding && s.groups > 0 && f.In.Require(int(s.groups) <= f.In.Len()) {
 		s.ready = make([]bool, s.groups)
 	}
 	for i := range s.ready {
-		f.bool(&s.ready[i])
+		f.Bool(&s.ready[i])
 	}
 	for _, k := range []*stream.TokenKey{&s.keys.Current, &s.keys.Previous} {
-		f.uint32(&k.ID)
-		f.array(k.Secret[:])
+		f.Uint32(&k.ID)
+		f.Array(k.Secret[:])
 	}
 }
 
@@ -46,35 +46,35 @@ func decodeSystem(b []byte) (s system, err error) {
 }
 
 func (s *Stream) fields(f *codec) {
-	f.string(&s.Name)
-	f.byte((*byte)(&s.Status))
-	f.time(&s.CreatedMs)
-	f.time(&s.CreatedSec)
-	f.uint32(&s.RetentionHours)
-	f.time(&s.FloorMs)
-	f.uint32(&s.NextShard)
-	f.times(&s.ScaledMs)
-	f.require(s.Status >= Creating && s.Status <= Deleting)
+	f.String(&s.Name)
+	f.Byte((*byte)(&s.Status))
+	f.Time(&s.CreatedMs)
+	f.Time(&s.CreatedSec)
+	f.Uint32(&s.RetentionHours)
+	f.Time(&s.FloorMs)
+	f.Uint32(&s.NextShard)
+	f.Times(&s.ScaledMs)
+	f.Require(s.Status >= Creating && s.Status <= Deleting)
 	hasOp := s.Op != nil
-	f.bool(&hasOp)
+	f.Bool(&hasOp)
 	if !hasOp {
 		return
 	}
-	if f.decoding {
+	if f.Decoding {
 		s.Op = &Operation{}
 	}
-	f.operation(s.Op)
+	s.Op.fields(f)
 }
 
-func (f *codec) operation(op *Operation) {
-	f.byte((*byte)(&op.Kind))
-	f.byte((*byte)(&op.Step))
-	f.time(&op.DueMs)
-	f.uint32(&op.Target)
-	f.uint32(&op.First)
-	f.uint32(&op.Count)
-	f.uint32(&op.Hours)
-	f.require(op.Kind >= OpCreate && op.Kind <= OpMove && op.Step >= StepOpen && op.Step <= StepFinish)
+func (op *Operation) fields(f *codec) {
+	f.Byte((*byte)(&op.Kind))
+	f.Byte((*byte)(&op.Step))
+	f.Time(&op.DueMs)
+	f.Uint32(&op.Target)
+	f.Uint32(&op.First)
+	f.Uint32(&op.Count)
+	f.Uint32(&op.Hours)
+	f.Require(op.Kind >= OpCreate && op.Kind <= OpMove && op.Step >= StepOpen && op.Step <= StepFinish)
 }
 
 func (s *Stream) encode() []byte { return encode(s.fields) }
@@ -84,39 +84,39 @@ func decodeStream(id stream.StreamID, b []byte) (*Stream, error) {
 	return s, decode(b, fmt.Sprintf("metadata row of stream incarnation %d", id), s.fields)
 }
 
-func (f *codec) shard(sh *Shard) {
-	f.byte((*byte)(&sh.Phase))
-	f.hashRange(&sh.Range)
-	f.uint32(&sh.Group)
-	f.time(&sh.CreatedSec)
-	f.time(&sh.OpenedMs)
-	f.time(&sh.ClosedMs)
-	f.position(&sh.End)
-	f.optionalIndex(&sh.Parent)
-	f.optionalIndex(&sh.Adjacent)
-	f.require(sh.Phase >= Planned && sh.Phase <= Closed)
-	f.added(1, &sh.MovingTo)
+func (sh *Shard) fields(f *codec) {
+	f.Byte((*byte)(&sh.Phase))
+	f.HashRange(&sh.Range)
+	f.Uint32(&sh.Group)
+	f.Time(&sh.CreatedSec)
+	f.Time(&sh.OpenedMs)
+	f.Time(&sh.ClosedMs)
+	f.Position(&sh.End)
+	f.OptionalIndex(&sh.Parent)
+	f.OptionalIndex(&sh.Adjacent)
+	f.Require(sh.Phase >= Planned && sh.Phase <= Closed)
+	f.Added(1, &sh.MovingTo)
 	var hasHistory uint32
 	if sh.History != nil {
 		hasHistory = 1
 	}
-	if f.added(2, &hasHistory); hasHistory != 0 {
+	if f.Added(2, &hasHistory); hasHistory != 0 {
 		f.history(&sh.History)
 	}
 }
 
-func encodeShard(sh *Shard) []byte { return encode(func(f *codec) { f.shard(sh) }) }
+func encodeShard(sh *Shard) []byte { return encode(sh.fields) }
 
 func decodeShard(id stream.ShardID, b []byte) (*Shard, error) {
 	sh := &Shard{ID: id}
-	return sh, decode(b, fmt.Sprintf("metadata row of shard %s", id), func(f *codec) { f.shard(sh) })
+	return sh, decode(b, fmt.Sprintf("metadata row of shard %s", id), sh.fields)
 }
 
 // A tombstone keeps the greatest creation second of a name's last stream as
 // long as the clock has not passed it.
-func encodeTombstone(sec int64) []byte { return encode(func(f *codec) { f.time(&sec) }) }
+func encodeTombstone(sec int64) []byte { return encode(func(f *codec) { f.Time(&sec) }) }
 
 func decodeTombstone(name string, b []byte) (sec int64, err error) {
-	err = decode(b, fmt.Sprintf("metadata tombstone of %q", name), func(f *codec) { f.time(&sec) })
+	err = decode(b, fmt.Sprintf("metadata tombstone of %q", name), func(f *codec) { f.Time(&sec) })
 	return sec, err
 }

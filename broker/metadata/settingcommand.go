@@ -26,10 +26,10 @@ func (c *SetMode) Bound(dueMs int64, l Limits) { c.DueMs, c.Limits = dueMs, l }
 func (c *SetMode) subject() string { return c.Name }
 
 func (c *SetMode) fields(f *codec) {
-	f.string(&c.Name)
+	f.String(&c.Name)
 	f.mode(&c.Mode)
-	f.uint32(&c.WarmMiBps)
-	f.time(&c.DueMs)
+	f.Uint32(&c.WarmMiBps)
+	f.Time(&c.DueMs)
 	c.Limits.fields(f)
 }
 
@@ -46,9 +46,9 @@ func (c *SetWarmThroughput) Bound(dueMs int64, _ Limits) { c.DueMs = dueMs }
 func (c *SetWarmThroughput) subject() string { return c.Name }
 
 func (c *SetWarmThroughput) fields(f *codec) {
-	f.string(&c.Name)
-	f.uint32(&c.MiBps)
-	f.time(&c.DueMs)
+	f.String(&c.Name)
+	f.Uint32(&c.MiBps)
+	f.Time(&c.DueMs)
 }
 
 // SetDistribution chooses who places records: their keys, or the cluster.
@@ -63,8 +63,8 @@ func (c *SetDistribution) Bound(int64, Limits) {}
 func (c *SetDistribution) subject() string { return c.Name }
 
 func (c *SetDistribution) fields(f *codec) {
-	f.string(&c.Name)
-	f.bool(&c.Scatter)
+	f.String(&c.Name)
+	f.Bool(&c.Scatter)
 }
 
 // SetMonitoring adds shard-level metrics or takes them away. Its answer is a
@@ -82,10 +82,10 @@ func (c *SetMonitoring) Bound(dueMs int64, _ Limits) { c.DueMs = dueMs }
 func (c *SetMonitoring) subject() string { return c.Name }
 
 func (c *SetMonitoring) fields(f *codec) {
-	f.string(&c.Name)
-	f.bool(&c.Enable)
+	f.String(&c.Name)
+	f.Bool(&c.Enable)
 	f.metrics(&c.Metrics)
-	f.time(&c.DueMs)
+	f.Time(&c.DueMs)
 }
 
 // SetEncryption begins to encrypt new records with a key, or ends that.
@@ -106,13 +106,13 @@ func (c *SetEncryption) Bound(dueMs int64, l Limits) { c.DueMs, c.Limits = dueMs
 func (c *SetEncryption) subject() string { return c.Name }
 
 func (c *SetEncryption) fields(f *codec) {
-	f.string(&c.Name)
-	f.bool(&c.On)
-	f.string(&c.KeyID)
-	f.time(&c.DueMs)
+	f.String(&c.Name)
+	f.Bool(&c.On)
+	f.String(&c.KeyID)
+	f.Time(&c.DueMs)
 	c.Limits.fields(f)
-	f.streamID(&c.Stream)
-	f.blob(&c.Wrapped)
+	f.StreamID(&c.Stream)
+	f.Blob(&c.Wrapped)
 }
 
 // SetPolicy replaces the policy of a resource; "" removes it.
@@ -127,8 +127,8 @@ func (c *SetPolicy) Bound(int64, Limits) {}
 func (c *SetPolicy) subject() string { return c.Resource.Stream }
 
 func (c *SetPolicy) fields(f *codec) {
-	f.resource(&c.Resource)
-	f.string(&c.Policy)
+	c.Resource.fields(f)
+	f.String(&c.Policy)
 }
 
 // SetTags removes tags of a resource and then sets others.
@@ -144,9 +144,9 @@ func (c *SetTags) Bound(int64, Limits) {}
 func (c *SetTags) subject() string { return c.Resource.Stream }
 
 func (c *SetTags) fields(f *codec) {
-	f.resource(&c.Resource)
+	c.Resource.fields(f)
 	f.tags(&c.Set)
-	f.strings(&c.Remove)
+	f.Strings(&c.Remove)
 }
 
 // RegisterConsumer adds a consumer, CREATING until its time has come. Its answer is the
@@ -165,10 +165,10 @@ func (c *RegisterConsumer) Bound(dueMs int64, l Limits) { c.DueMs, c.Limits = du
 func (c *RegisterConsumer) subject() string { return c.Stream }
 
 func (c *RegisterConsumer) fields(f *codec) {
-	f.string(&c.Stream)
-	f.string(&c.Name)
+	f.String(&c.Stream)
+	f.String(&c.Name)
 	f.tags(&c.Tags)
-	f.time(&c.DueMs)
+	f.Time(&c.DueMs)
 	c.Limits.fields(f)
 }
 
@@ -184,8 +184,8 @@ func (c *DeregisterConsumer) Bound(dueMs int64, _ Limits) { c.DueMs = dueMs }
 func (c *DeregisterConsumer) subject() string { return c.Resource.Stream }
 
 func (c *DeregisterConsumer) fields(f *codec) {
-	f.resource(&c.Resource)
-	f.time(&c.DueMs)
+	c.Resource.fields(f)
+	f.Time(&c.DueMs)
 }
 
 // SetCommitment makes or ends the account's commitment. Its answer is the *Commitment.
@@ -196,7 +196,7 @@ func (c *SetCommitment) Bound(int64, Limits) {}
 
 func (*SetCommitment) subject() string { return "" }
 
-func (c *SetCommitment) fields(f *codec) { f.bool(&c.On) }
+func (c *SetCommitment) fields(f *codec) { f.Bool(&c.On) }
 
 // AddKey adds an access key. One that is there is never replaced.
 type AddKey struct{ Key AccessKey }
@@ -207,7 +207,7 @@ func (c *AddKey) Bound(int64, Limits) {}
 func (*AddKey) subject() string { return "" }
 
 func (c *AddKey) fields(f *codec) {
-	f.string(&c.Key.ID)
+	f.String(&c.Key.ID)
 	c.Key.fields(f)
 }
 
@@ -224,9 +224,9 @@ func (c *ChangeKey) Bound(int64, Limits) {}
 func (*ChangeKey) subject() string { return "" }
 
 func (c *ChangeKey) fields(f *codec) {
-	f.string(&c.ID)
-	f.byte((*byte)(&c.Change))
-	f.time(&c.AtMs)
+	f.String(&c.ID)
+	f.Byte((*byte)(&c.Change))
+	f.Time(&c.AtMs)
 }
 
 // KeyChange is what becomes of an access key.

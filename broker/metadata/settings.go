@@ -48,6 +48,12 @@ const MaxWarmMiBps = 10 << 10
 // MaxPolicyBytes is how long a resource policy may be.
 const MaxPolicyBytes = 20 << 10
 
+// Tag is a label of a stream or consumer.
+type Tag struct {
+	Key   string `json:"Key"`
+	Value string `json:"Value"`
+}
+
 // Settings are what is set about a stream beside its shards and retention. They are
 // never changed, but replaced. Zero Settings are those of a stream about which nothing
 // was said.

@@ -10,44 +10,44 @@ import (
 
 func (s *Settings) fields(f *codec) {
 	f.mode(&s.Mode)
-	f.uint32(&s.MaxRecordKiB)
-	f.uint32(&s.WarmMiBps)
-	f.bool(&s.ScatterKeys)
+	f.Uint32(&s.MaxRecordKiB)
+	f.Uint32(&s.WarmMiBps)
+	f.Bool(&s.ScatterKeys)
 	f.metrics(&s.Metrics)
-	f.string(&s.KeyID)
+	f.String(&s.KeyID)
 	f.tags(&s.Tags)
-	f.string(&s.Policy)
-	f.times(&s.SwitchedMs)
-	f.times(&s.RekeyedMs)
-	f.time(&s.LastConsumerSec)
+	f.String(&s.Policy)
+	f.Times(&s.SwitchedMs)
+	f.Times(&s.RekeyedMs)
+	f.Time(&s.LastConsumerSec)
 	f.dataKeys(&s.DataKeys)
-	f.added(1, &s.Queues)
-	f.added(2, (*uint32)(&s.Compression))
-	f.added(3, &s.LastCoordinator)
-	f.added(4, &s.RestoredFrom)
+	f.Added(1, &s.Queues)
+	f.Added(2, (*uint32)(&s.Compression))
+	f.Added(3, &s.LastCoordinator)
+	f.Added(4, &s.RestoredFrom)
 }
 
 func (f *codec) tags(v *[]Tag) {
 	list(f, v, 2, func(t *Tag) {
-		f.string(&t.Key)
-		f.string(&t.Value)
+		f.String(&t.Key)
+		f.String(&t.Value)
 	})
 }
 
 func (f *codec) mode(v *Mode) {
-	f.byte((*byte)(v))
-	f.require(*v <= OnDemand)
+	f.Byte((*byte)(v))
+	f.Require(*v <= OnDemand)
 }
 
 func (f *codec) metrics(v *ShardMetrics) {
-	f.byte((*byte)(v))
-	f.require(*v&^AllShardMetrics == 0)
+	f.Byte((*byte)(v))
+	f.Require(*v&^AllShardMetrics == 0)
 }
 
-func (f *codec) resource(r *Resource) {
-	f.string(&r.Stream)
-	f.string(&r.Consumer)
-	f.time(&r.CreatedSec)
+func (r *Resource) fields(f *codec) {
+	f.String(&r.Stream)
+	f.String(&r.Consumer)
+	f.Time(&r.CreatedSec)
 }
 
 func (m *Machine) putSettings(s *Stream) {
@@ -59,19 +59,19 @@ func decodeSettings(id stream.StreamID, b []byte) (*Settings, error) {
 	return s, decode(b, fmt.Sprintf("metadata settings row of stream incarnation %d", id), s.fields)
 }
 
-func (f *codec) consumer(c *Consumer) {
-	f.time(&c.CreatedSec)
-	f.time(&c.ReadyMs)
-	f.time(&c.GoneMs)
+func (c *Consumer) fields(f *codec) {
+	f.Time(&c.CreatedSec)
+	f.Time(&c.ReadyMs)
+	f.Time(&c.GoneMs)
 	f.tags(&c.Tags)
-	f.string(&c.Policy)
+	f.String(&c.Policy)
 }
 
-func encodeConsumer(c *Consumer) []byte { return encode(func(f *codec) { f.consumer(c) }) }
+func encodeConsumer(c *Consumer) []byte { return encode(c.fields) }
 
 func decodeConsumer(name string, b []byte) (*Consumer, error) {
 	c := &Consumer{Name: name}
-	return c, decode(b, fmt.Sprintf("metadata row of consumer %q", name), func(f *codec) { f.consumer(c) })
+	return c, decode(b, fmt.Sprintf("metadata row of consumer %q", name), c.fields)
 }
 
 func (m *Machine) restoreSettings(r storage.Reader) error {

@@ -7,14 +7,12 @@ import (
 
 // The shards of a stream and the operations on them; see package shardmap.
 type (
-	Child     = shardmap.Child
-	OpKind    = shardmap.OpKind
-	Operation = shardmap.Operation
-	Phase     = shardmap.Phase
-	Shard     = shardmap.Shard
-	Signpost  = shardmap.Signpost
-	Status    = shardmap.Status
-	Step      = shardmap.Step
+	Child    = shardmap.Child
+	OpKind   = shardmap.OpKind
+	Phase    = shardmap.Phase
+	Signpost = shardmap.Signpost
+	Status   = shardmap.Status
+	Step     = shardmap.Step
 )
 
 // The statuses of a stream, the phases of a shard, and the kinds and steps of an operation.
@@ -47,4 +45,28 @@ const (
 
 // Plan returns the next round of splits or merges on the way from the open shards to the target
 // ranges, or nothing if those are reached. It does not set the children's groups.
-func Plan(open []*Shard, target []stream.HashRange) []Child { return shardmap.Plan(open, target) }
+func Plan(open []*Shard, target []stream.HashRange) []Child {
+	return shardmap.Plan(unwrap(open), target)
+}
+
+// These are not aliases, because their pointers must keep implementing Command, as in the last release.
+type (
+	// Operation is work that a stream waits for.
+	Operation shardmap.Operation
+	// Shard is a shard as the map knows it. Package shardmap documents its methods.
+	Shard shardmap.Shard
+)
+
+func (sh *Shard) Signpost() Signpost               { return (*shardmap.Shard)(sh).Signpost() }
+func (sh *Shard) GroupAt(p stream.Position) uint32 { return (*shardmap.Shard)(sh).GroupAt(p) }
+func (sh *Shard) Groups() []uint32                 { return (*shardmap.Shard)(sh).Groups() }
+func (sh *Shard) AllGroups() []uint32              { return (*shardmap.Shard)(sh).AllGroups() }
+func (sh *Shard) CanMove() bool                    { return (*shardmap.Shard)(sh).CanMove() }
+
+func unwrap(shards []*Shard) []*shardmap.Shard {
+	out := make([]*shardmap.Shard, len(shards))
+	for i, sh := range shards {
+		out[i] = (*shardmap.Shard)(sh)
+	}
+	return out
+}

@@ -22,22 +22,22 @@ type BeginRestore struct {
 }
 
 func (c *BeginRestore) fields(f *codec) {
-	f.string(&c.Name)
-	f.streamID(&c.Stream)
-	f.uint32(&c.RetentionHours)
+	f.String(&c.Name)
+	f.StreamID(&c.Stream)
+	f.Uint32(&c.RetentionHours)
 	list(f, &c.Shards, 37, func(sh *Shard) {
-		f.uint32(&sh.ID.Index)
-		f.hashRange(&sh.Range)
-		f.uint32(&sh.Group)
-		f.time(&sh.CreatedSec)
-		f.optionalIndex(&sh.Parent)
-		f.optionalIndex(&sh.Adjacent)
+		f.Uint32(&sh.ID.Index)
+		f.HashRange(&sh.Range)
+		f.Uint32(&sh.Group)
+		f.Time(&sh.CreatedSec)
+		f.OptionalIndex(&sh.Parent)
+		f.OptionalIndex(&sh.Adjacent)
 	})
-	f.require(len(c.Shards) > 0)
-	f.time(&c.MinCreatedSec)
+	f.Require(len(c.Shards) > 0)
+	f.Time(&c.MinCreatedSec)
 	list(f, &c.Consumers, 6, func(consumer *Consumer) {
-		f.string(&consumer.Name)
-		f.consumer(consumer)
+		f.String(&consumer.Name)
+		consumer.fields(f)
 	})
 	c.Limits.fields(f)
 	c.Settings.fields(f)
@@ -87,10 +87,10 @@ type FinishRestore struct {
 }
 
 func (c *FinishRestore) fields(f *codec) {
-	f.streamID(&c.Stream)
+	f.StreamID(&c.Stream)
 	list(f, &c.Endings, 2, func(e *Ending) {
-		f.position(&e.End)
-		f.time(&e.ClosedMs)
+		f.Position(&e.End)
+		f.Time(&e.ClosedMs)
 	})
 	c.Limits.fields(f)
 }

@@ -356,9 +356,9 @@ type placementRow struct {
 }
 
 func (p *placementRow) fields(f *codec) {
-	f.strings(&p.nodes)
-	f.string(&p.maker)
-	f.bool(&p.complete)
+	f.Strings(&p.nodes)
+	f.String(&p.maker)
+	f.Bool(&p.complete)
 }
 
 // grown is a list by group - 1 that has a place for a group.
@@ -370,12 +370,12 @@ func grown[T any](list []T, group uint32) []T {
 }
 
 func (t *Topology) fields(f *codec) {
-	f.uint32(&t.Replication)
-	f.uint32(&t.Expect)
-	f.uint32(&t.PerNode)
-	f.bool(&t.Formed)
-	f.uint32(&t.Version)
-	f.time(&t.ReplaceAfterMs)
+	f.Uint32(&t.Replication)
+	f.Uint32(&t.Expect)
+	f.Uint32(&t.PerNode)
+	f.Bool(&t.Formed)
+	f.Uint32(&t.Version)
+	f.Time(&t.ReplaceAfterMs)
 }
 
 func (t *Topology) encode() []byte { return encode(t.fields) }
@@ -383,17 +383,17 @@ func (t *Topology) encode() []byte { return encode(t.fields) }
 func (t *Topology) decode(b []byte) error { return decode(b, "metadata cluster row", t.fields) }
 
 func (n *Node) fields(f *codec) {
-	f.string(&n.ID)
-	f.byte((*byte)(&n.State))
-	f.string(&n.Zone)
-	f.string(&n.Peer)
-	f.string(&n.HTTP)
-	f.string(&n.GRPC)
-	f.string(&n.Admin)
-	f.string(&n.CertName)
-	f.time(&n.JoinedMs)
-	f.uint32(&n.Supports)
-	f.uint64(&n.Start)
+	f.String(&n.ID)
+	f.Byte((*byte)(&n.State))
+	f.String(&n.Zone)
+	f.String(&n.Peer)
+	f.String(&n.HTTP)
+	f.String(&n.GRPC)
+	f.String(&n.Admin)
+	f.String(&n.CertName)
+	f.Time(&n.JoinedMs)
+	f.Uint32(&n.Supports)
+	f.Uint64(&n.Start)
 }
 
 func (n Node) encode() []byte { return encode(n.fields) }

@@ -24,7 +24,7 @@ func testTrimOfWhatIsRead(t *testing.T, r *replica) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			a := r.do(Stamp{1, ms}, Trim{Segments: []SegmentID{{r.class(ClassRead), segment}}}).(Answer)
+			a := r.do(Stamp{1, ms}, Trim{Segments: []SegmentID{{Class: r.class(ClassRead), Segment: segment}}}).(Answer)
 			if before && a.Refused > 0 {
 				t.Errorf("segment %d is said to be read and does not go", segment)
 			}
@@ -54,7 +54,7 @@ func testTrimOfWhatIsRead(t *testing.T, r *replica) {
 	if n := trimmed(2000 + day); n != 0 {
 		t.Errorf("%d segments went after a day in which nobody read them", n)
 	}
-	all := Trim{Segments: []SegmentID{{r.class(ClassRead), 2}, {r.class(ClassRead), 3}}, Crowded: true}
+	all := Trim{Segments: []SegmentID{{Class: r.class(ClassRead), Segment: 2}, {Class: r.class(ClassRead), Segment: 3}}, Crowded: true}
 	if a := r.do(Stamp{1, 2000 + day}, all).(Answer); a.Trimmed != 2 {
 		t.Errorf("when there is no room: %+v", a)
 	}
@@ -68,7 +68,7 @@ func testTrimWaitsForAllReaders(t *testing.T, r *replica) {
 	r.put(Stamp{1, 1000}, id(0), texts("a", 2))
 	r.put(Stamp{1, 1000}, id(1), texts("b", 1))
 	trim := func() int {
-		return r.do(Stamp{1, 2000}, Trim{Segments: []SegmentID{{r.class(ClassRead), 1}}}).(Answer).Trimmed
+		return r.do(Stamp{1, 2000}, Trim{Segments: []SegmentID{{Class: r.class(ClassRead), Segment: 1}}}).(Answer).Trimmed
 	}
 	first, second := r.lease("m", 0, 0), r.lease("m", 1, 0)
 	r.save(0, first.Epoch, 3, false) // all that the shard has; the segment goes on to position 3
@@ -101,7 +101,7 @@ func testTrimKeepsWhatWaits(t *testing.T, r *replica) {
 	r.put(Stamp{1, 2000}, id(1), texts("c", 1)) // in a segment of its own
 	held := r.lease("m", 0, 0)
 	r.save(0, held.Epoch, 3, false)
-	a := r.do(Stamp{1, 3 * day}, Trim{Segments: []SegmentID{{r.class(ClassRead), 1}}}).(Answer)
+	a := r.do(Stamp{1, 3 * day}, Trim{Segments: []SegmentID{{Class: r.class(ClassRead), Segment: 1}}}).(Answer)
 	if left := r.readAll(id(1), 0, 0, 10); a.Trimmed != 0 || len(left) != 2 || len(r.readAll(id(0), 0, 0, 10)) != 0 {
 		t.Errorf("%+v; of the shard that nobody read there is %v", a, left)
 	}

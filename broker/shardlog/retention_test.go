@@ -70,7 +70,7 @@ func TestTrim(t *testing.T) {
 	for i := range 4 { // segments 1 to 4, one block each but the first, which has one of each shard
 		r.put(Stamp{1, int64(i) * hour}, id(0), texts("a", 1))
 	}
-	trim := Trim{Segments: []SegmentID{{0, 1}, {0, 2}, {0, 3}, {0, 99}}}
+	trim := Trim{Segments: []SegmentID{{Class: 0, Segment: 1}, {Class: 0, Segment: 2}, {Class: 0, Segment: 3}, {Class: 0, Segment: 99}}}
 	answer := func(ms int64) Answer { return r.do(Stamp{1, ms}, trim).(Answer) }
 	if a := answer(day); a.Trimmed != 0 || a.Refused != 3 {
 		t.Errorf("at the last moment of retention: %+v", a)
@@ -96,7 +96,7 @@ func TestTrimOfLongRetention(t *testing.T) {
 	r := newReplica(t, 0)
 	r.opened(Stamp{1, 0}, spec(0, 168))
 	r.put(Stamp{1, 0}, id(0), texts("a", 1))
-	trim := Trim{Segments: []SegmentID{{1, 1}}}
+	trim := Trim{Segments: []SegmentID{{Class: 1, Segment: 1}}}
 	if a := r.do(Stamp{1, 7 * day}, trim).(Answer); a.Trimmed != 0 || a.Refused != 1 {
 		t.Errorf("at the last moment of a week: %+v", a)
 	}
@@ -109,7 +109,7 @@ func TestTrimOfTheCurrentSegmentBeginsTheNext(t *testing.T) {
 	r := newReplica(t, 0)
 	r.opened(Stamp{1, 1}, spec(0, 24))
 	r.put(Stamp{1, 1}, id(0), texts("a", 1))
-	if a := r.do(Stamp{1, 2 * day}, Trim{Segments: []SegmentID{{0, 1}}}).(Answer); a.Trimmed != 1 {
+	if a := r.do(Stamp{1, 2 * day}, Trim{Segments: []SegmentID{{Class: 0, Segment: 1}}}).(Answer); a.Trimmed != 1 {
 		t.Fatalf("%+v", a)
 	}
 	row := blockRow(0, 1, id(0), 2, 2*day, texts("b", 1))
@@ -151,7 +151,7 @@ func TestClassGoesAwayAndComesBack(t *testing.T) {
 	}
 	// Segment 1 of class 0 holds three runs of the shard; all of them go with it.
 	r.doShards(Stamp{1, 50}, SetRetention{Shards: []stream.ShardID{id(0)}, Hours: 24})
-	if a := r.do(Stamp{1, 3 * day}, Trim{Segments: []SegmentID{{0, 1}}}).(Answer); a.Trimmed != 1 {
+	if a := r.do(Stamp{1, 3 * day}, Trim{Segments: []SegmentID{{Class: 0, Segment: 1}}}).(Answer); a.Trimmed != 1 {
 		t.Fatalf("%+v", a)
 	}
 	if rest := r.readAll(id(0), 0, 0, 10); len(rest) != 6 || rest[0].data != "b-0" || rest[5].data != "D-0" {

@@ -1,7 +1,6 @@
 package rejection
 
 import (
-	"github.com/runnel-io/runnel/broker/metadata/internal/fanout"
 	"github.com/runnel-io/runnel/broker/metadata/internal/shardmap"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -94,24 +93,24 @@ func (a Account) NoConsumer(consumer, name string) *stream.Error {
 }
 
 // ConsumerNotActive refuses the use of a consumer that is being made or removed.
-func (a Account) ConsumerNotActive(name string, c *fanout.Consumer) *stream.Error {
+func (a Account) ConsumerNotActive(name, consumer string, createdSec int64) *stream.Error {
 	a, name = Owner(a, name)
 	return stream.Errorf(stream.CodeInUse, "Consumer %s with creation timestamp %d under stream %s, account %s is not in ACTIVE status.",
-		c.Name, c.CreatedSec, name, a.ID)
+		consumer, createdSec, name, a.ID)
 }
 
 // Subscribed tells that another subscription reads a shard for a consumer.
-func (a Account) Subscribed(r fanout.Resource, shard uint32) *stream.Error {
-	a, name := Owner(a, r.Stream)
+func (a Account) Subscribed(full, consumer string, shard uint32) *stream.Error {
+	a, name := Owner(a, full)
 	return stream.Errorf(stream.CodeInUse, "Another active subscription exists for this consumer: %s:%s:%s:%s",
-		a.ID, name, stream.ShardName(shard), r.Consumer)
+		a.ID, name, stream.ShardName(shard), consumer)
 }
 
 // SubscribedTooSoon refuses a subscription that follows too soon on the consumer's last one.
-func (a Account) SubscribedTooSoon(r fanout.Resource, shard uint32) *stream.Error {
-	a, name := Owner(a, r.Stream)
+func (a Account) SubscribedTooSoon(full, consumer string, shard uint32) *stream.Error {
+	a, name := Owner(a, full)
 	return stream.Errorf(stream.CodeLimitExceeded, "Rate exceeded for consumer %s on %s in stream %s under account %s.",
-		r.Consumer, stream.ShardName(shard), name, a.ID)
+		consumer, stream.ShardName(shard), name, a.ID)
 }
 
 // RateExceeded refuses a call about a stream that comes too soon.
