@@ -195,6 +195,9 @@ func survivors(t *testing.T) (disk *storage.MemFS, given []stream.Position) {
 			}
 			return errors.Join(errors.New("another leads the metadata"), b.Change(ctx, broker.Change{Op: broker.ChangeTransfer, Node: nodes[0].ID()}))
 		})
+		if err := b.SetDocument(ctx, "test/newer", 0, []byte("{}")); err != nil { // so that node 2 never has the best metadata
+			t.Fatal(err)
+		}
 		// Planning reads unapplied entries, so corruption in one would be found before any copy.
 		testenv.EventuallyNoError(t, "the survivors agree", func() error {
 			status, err := b.ClusterStatus(ctx)
