@@ -36,6 +36,7 @@ type Group struct {
 	started   atomic.Pointer[raft.Raft] // raft, for what it calls itself
 	work      inflight
 	follower  *follower
+	handover  handover
 
 	receiving  atomic.Int32 // snapshots that come in, or wait to
 	damage     atomic.Pointer[error]
@@ -95,6 +96,11 @@ func (g *Group) Propose(e Entry) *Proposal { return g.ProposeEncoded(entry.Encod
 // proposals wait for the disk already. Proposals of one goroutine enter the log
 // in the order of the calls.
 func (g *Group) ProposeEncoded(e Encoded) *Proposal {
+	g.handover.proposing.Add(1)
+	defer g.handover.proposing.Add(-1)
+	if g.handover.transfers.Load() > 0 {
+		return refused(cmp.Or(g.refusal(), ErrNotLeader))
+	}
 	if err := g.enter(); err != nil {
 		return refused(err)
 	}
