@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/raftlog/entry"
+	"github.com/runnel-io/runnel/raftlog/internal/handover"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
 )
@@ -36,7 +37,7 @@ type Group struct {
 	started   atomic.Pointer[raft.Raft] // raft, for what it calls itself
 	work      inflight
 	follower  *follower
-	handover  handover
+	handover  handover.Gate
 
 	receiving  atomic.Int32 // snapshots that come in, or wait to
 	damage     atomic.Pointer[error]
@@ -96,11 +97,10 @@ func (g *Group) Propose(e Entry) *Proposal { return g.ProposeEncoded(entry.Encod
 // proposals wait for the disk already. Proposals of one goroutine enter the log
 // in the order of the calls.
 func (g *Group) ProposeEncoded(e Encoded) *Proposal {
-	g.handover.proposing.Add(1)
-	defer g.handover.proposing.Add(-1)
-	if g.handover.transfers.Load() > 0 {
+	if !g.handover.Enter() {
 		return refused(cmp.Or(g.refusal(), ErrNotLeader))
 	}
+	defer g.handover.Leave()
 	if err := g.enter(); err != nil {
 		return refused(err)
 	}

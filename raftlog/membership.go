@@ -127,8 +127,8 @@ func (g *Group) Transfer(ctx context.Context, node string) error {
 	if err != nil {
 		return fmt.Errorf("transfer leadership of group %d: %w", g.id, err)
 	}
-	resume := g.settle(ctx)
-	defer resume()
+	reopen := g.handover.Close(ctx, g.follower.busy)
+	defer reopen()
 	err = g.await(ctx, "transfer leadership to "+heir, func() raft.Future {
 		return g.raft.LeadershipTransferToServer(raft.ServerID(heir), raft.ServerAddress(heir))
 	})

@@ -154,6 +154,13 @@ func (f *follower) follow(future raft.Future) *Proposal {
 	return p
 }
 
+// busy reports whether any proposal has no outcome yet.
+func (f *follower) busy() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.open) > 0
+}
+
 // lost is the outcome of what nobody follows any more.
 func (f *follower) lost() error {
 	if err := f.halt(); err != nil {
