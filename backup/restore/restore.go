@@ -57,7 +57,7 @@ type Config struct {
 // Result tells what was made.
 type Result struct {
 	// Cluster is the new cluster's ID in hex, and the prefix of the uploaded objects. Each part has its
-	// own prefix, and the cluster takes that of part 1 as its ID.
+	// own prefix, and the cluster takes the prefix of part 1 as its ID.
 	Cluster string
 	Node    string
 	Streams int

@@ -33,6 +33,9 @@ func inMountNamespace(t *testing.T, test func(*testing.T)) {
 		GidMappings: []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}},
 	}
 	if err := cmd.Start(); err != nil {
+		if os.Getenv("CI") != "" {
+			t.Fatalf("CI must provide user namespaces: %v", err)
+		}
 		t.Skipf("this test needs user namespaces: %v", err)
 	}
 	noError(t, cmd.Wait())

@@ -23,15 +23,20 @@ import (
 const installed = "../../bin/clients"
 
 // requireClients skips the test unless the third-party clients are installed and can reach only loopback.
+// In CI it fails the test instead.
 func requireClients(t *testing.T) {
+	stop := t.Skipf
+	if os.Getenv("CI") != "" {
+		stop = t.Fatalf
+	}
 	if _, err := os.Stat(installed + "/kcl-v3/classes"); err != nil {
-		t.Skipf(`the Kinesis Client Library is missing; run "make growth": %v`, err)
+		stop(`the Kinesis Client Library is missing; run "make growth": %v`, err)
 	}
 	interfaces, err := net.Interfaces()
 	check(t, err)
 	for _, i := range interfaces {
 		if i.Flags&net.FlagUp != 0 && i.Flags&net.FlagLoopback == 0 {
-			t.Skip(`third-party clients run only under .ci/isolated; run "make growth"`)
+			stop(`third-party clients run only under .ci/isolated; run "make growth"`)
 		}
 	}
 }

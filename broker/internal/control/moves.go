@@ -48,7 +48,7 @@ func (svc *Service) handleMove(ctx context.Context, c moveCall) (done cluster.Em
 	if err := cluster.VerifyLeader(ctx, svc.cluster.Raft(raftlog.MetadataGroup)); err != nil {
 		return done, err
 	}
-	if err := svc.awaitMoves(ctx, c.Stream); err != nil { // perhaps those of an earlier attempt
+	if err := svc.awaitMoves(ctx, c.Stream); err != nil { // an earlier attempt may have begun them
 		return done, err
 	}
 	s, ok := svc.meta.StreamByID(c.Stream)

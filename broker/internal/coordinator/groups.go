@@ -174,19 +174,19 @@ func (svc *Service) ConsumerGroups(ctx context.Context, name, after string, limi
 		return nil, false, err
 	}
 	coordinators := svc.placement(s).groups()
-	told := make([][]ConsumerGroupInfo, len(coordinators))
+	reports := make([][]ConsumerGroupInfo, len(coordinators))
 	all, ctx := errgroup.WithContext(ctx)
-	for i := range told {
+	for i := range reports {
 		c := consumersCall{Group: coordinators[i], After: shardlog.ConsumerGroup{Stream: s.ID, Name: after}, Limit: limit + 1}
 		all.Go(func() (err error) {
-			told[i], err = cluster.AtLeader(ctx, svc.cluster, c.Group, callConsumers, c)
+			reports[i], err = cluster.AtLeader(ctx, svc.cluster, c.Group, callConsumers, c)
 			return err
 		})
 	}
 	if err := all.Wait(); err != nil {
 		return nil, false, err
 	}
-	groups = slices.Concat(told...)
+	groups = slices.Concat(reports...)
 	slices.SortFunc(groups, func(x, y ConsumerGroupInfo) int { return strings.Compare(x.Name, y.Name) })
 	return groups[:min(limit, len(groups))], len(groups) > limit, nil
 }

@@ -36,17 +36,17 @@ func (svc *Service) progress(ctx context.Context, s *metadata.Stream, of shardlo
 	var all []progress
 	err := svc.atHeads(ctx, s, shards, func(ctx context.Context, group uint32, mine []uint32) (left []uint32, _ error) {
 		c := progressCall{Group: group, Of: of, Shards: mine, Lag: lag}
-		told, err := cluster.AtLeader(ctx, svc.cluster, group, callProgress, c)
+		reports, err := cluster.AtLeader(ctx, svc.cluster, group, callProgress, c)
 		if err != nil {
 			return nil, err
 		}
 		var highest uint64
-		for i := range told {
-			highest = max(highest, told[i].Epoch)
+		for i := range reports {
+			highest = max(highest, reports[i].Epoch)
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		for _, p := range told {
+		for _, p := range reports {
 			if p.fence = shardlog.Fence(highest + 1); p.Moved {
 				left = append(left, p.Shard)
 			} else {

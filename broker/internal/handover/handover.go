@@ -18,7 +18,7 @@ type Departure struct {
 	// Moves is how often the shard has moved before. With any other number the command has no effect, so
 	// a late one cannot stop a shard that has returned.
 	Moves uint32
-	// DroppedLast is that of the metadata's history. It keeps the group's copy short.
+	// DroppedLast comes from the shard's history in the metadata. It keeps the group's copy short.
 	DroppedLast stream.Position
 }
 

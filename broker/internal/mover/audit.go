@@ -36,7 +36,7 @@ func (m *Mover) handleMoved(ctx context.Context, group uint32) (all []summary, e
 const repairsPerRound = 16
 
 // Audit returns commands that begin the repair of shards whose groups disagree with the metadata. complete
-// is false if a group did not respond, or if a difference may be that of a change in progress.
+// is false if a group did not respond, or if a change in progress may explain a difference.
 func (m *Mover) Audit(ctx context.Context) (repairs []*metadata.BeginMove, complete bool) {
 	var streams []*metadata.Stream
 	m.meta.All(func(s *metadata.Stream) bool {

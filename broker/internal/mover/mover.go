@@ -127,7 +127,7 @@ type version struct {
 	Moves uint32         `json:"Moves"`
 }
 
-// handoverCall asks for the state of fenced shards. The response has that of the first ones, encoded.
+// handoverCall asks for the state of fenced shards. The response may cover only the first shards.
 type handoverCall struct {
 	Group  uint32    `json:"Group"`
 	Shards []version `json:"Shards"`

@@ -8,7 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 )
 
-// leaderTrust is how long clients are told the cached leader of a group that has no replica on this node.
+// leaderTrust is how long clients are given the cached leader of a group that has no replica on this node.
 const leaderTrust = 500 * time.Millisecond
 
 // LeadersOf returns the leader of each shard's head, or "" where it is unknown.
