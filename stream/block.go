@@ -68,6 +68,21 @@ func AppendBlock(dst []byte, h BlockHeader, records []Record) []byte {
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[begin:], castagnoli))
 }
 
+// AppendDerived is like AppendBlock for records that were read from b. It also returns the new block, which
+// is Encrypted if b is.
+func (b Block) AppendDerived(dst []byte, h BlockHeader, records []Record) ([]byte, Block, error) {
+	begin, form := len(dst), byte(formPlain)
+	if b.Encrypted() {
+		form = formOpened
+	}
+	dst = appendRecords(appendHeader(slices.Grow(dst, BlockSize(records)), form, h, records), records)
+	dst = binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[begin:], castagnoli))
+	var derived Block
+	err := derived.wrap(dst[begin:len(dst):len(dst)])
+	derived.key = b.key
+	return dst, derived, err
+}
+
 func appendHeader(dst []byte, form byte, h BlockHeader, records []Record) []byte {
 	h.Count, h.Bytes = uint32(len(records)), 0
 	for i := range records {

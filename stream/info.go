@@ -54,6 +54,11 @@ type ShardInfo struct {
 	OpenedMs       int64     `json:"OpenedMs"`
 	ClosedMs       int64     `json:"ClosedMs"` // 0 while open
 	Stale          bool      `json:"Stale"`    // as in StreamInfo
+
+	// OriginStart and OriginEnd, where they are set, take the places of Start and End in the Kinesis API.
+	// See Origin.
+	OriginStart string `json:"OriginStart,omitempty"`
+	OriginEnd   string `json:"OriginEnd,omitempty"`
 }
 
 // FilterKind chooses what ListShards lists.

@@ -66,6 +66,15 @@ type ReadBlock struct {
 	Block Block    `json:"Block"`
 	First Position `json:"First"`
 	Last  Position `json:"Last"`
+	// Origins is empty, or has an entry for each record of Block.
+	Origins []Origin `json:"Origins,omitempty"`
+}
+
+// Origin is the stamp that a record had in another implementation of Kinesis, from which a mirror has
+// copied it. The Kinesis API shows it in place of the record's own. The Go client does not receive it.
+type Origin struct {
+	Number    string `json:"Number"`
+	ArrivedMs int64  `json:"ArrivedMs"`
 }
 
 // ChildShard is a shard that succeeds a closed one.
@@ -79,7 +88,8 @@ type ChildShard struct {
 type Stamp struct {
 	Sequence  Sequence
 	ArrivedMs int64
-	Encrypted bool // the record is encrypted at rest
+	Encrypted bool    // the record is encrypted at rest
+	Origin    *Origin `json:",omitempty"` // nil for most records
 }
 
 // ReadResult is the result of a read. Its records alias memory shared with other readers and must not
@@ -144,6 +154,9 @@ func records(shard ShardInfo, blocks []ReadBlock) iter.Seq2[Stamp, Record] {
 					break
 				}
 				s.Sequence.Position = p
+				if len(rb.Origins) > 0 {
+					s.Origin = &rb.Origins[p-rb.Block.header.First]
+				}
 				if !yield(s, r) {
 					return
 				}
