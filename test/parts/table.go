@@ -152,6 +152,11 @@ var parts = []part{
 		packages: []string{"test/services"}, server: everyService,
 	},
 	{
+		name: "mirror", about: "mirrors between clusters under kills, partitions and reshards; their runbooks",
+		command:  "RUNNEL_FULL=1 .ci/isolated .ci/unskipped go test -tags grpcnotrace,faults -count=1 -timeout 30m -v $PACKAGES",
+		packages: []string{"test/mirror"}, server: everyService, files: []string{"docs/mirrors"},
+	},
+	{
 		name: "growth", about: "three nodes grow to six and shrink again, with boto3, the Kinesis Client Library and services attached",
 		command: ".ci/unskipped make -o build growth", packages: []string{"test/growth"},
 		server: []string{"delivery", "queue", "sql", "table", "metric"}, files: clientFiles("kcl"),
