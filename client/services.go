@@ -36,6 +36,12 @@ func (c *Client) Caps() runnelv1.CapServiceClient {
 	return runnelv1.NewCapServiceClient(serviceConn{c})
 }
 
+// Mirrors returns the client of the service that copies streams from other clusters, with the same nodes,
+// credentials and errors as SQL. It is for operators.
+func (c *Client) Mirrors() runnelv1.MirrorServiceClient {
+	return runnelv1.NewMirrorServiceClient(serviceConn{c})
+}
+
 type serviceConn struct{ c *Client }
 
 func (s serviceConn) Invoke(ctx context.Context, method string, req, resp any, opts ...grpc.CallOption) error {
@@ -44,13 +50,17 @@ func (s serviceConn) Invoke(ctx context.Context, method string, req, resp any, o
 	case *runnelv1.DiscoverInputSchemaRequest, *runnelv1.ValidateSqlRequest, *runnelv1.GetSqlVocabularyRequest,
 		*runnelv1.ListApplicationsRequest, *runnelv1.DescribeApplicationRequest, *runnelv1.ListChartsRequest,
 		*runnelv1.DescribeQueueRequest, *runnelv1.ListQueuesRequest, *runnelv1.GetQueueStatsRequest,
-		*runnelv1.GetStreamSizeRequest, *runnelv1.ListStreamSizesRequest, *runnelv1.ListCapsRequest, *runnelv1.GetCompressionRequest:
+		*runnelv1.GetStreamSizeRequest, *runnelv1.ListStreamSizesRequest, *runnelv1.ListCapsRequest, *runnelv1.GetCompressionRequest,
+		*runnelv1.GetMirrorRequest, *runnelv1.ListMirrorsRequest:
 		run = s.c.look
 	case *runnelv1.FreezeStreamsRequest, *runnelv1.PinGroupRequest, *runnelv1.ListSegmentsRequest,
 		*runnelv1.ReadRowsRequest, *runnelv1.ReleaseGroupRequest:
 		run = s.c.look // but not ThawStreams, which can succeed only once
-	case *runnelv1.SetCapRequest, *runnelv1.SetCompressionRequest:
+	case *runnelv1.SetCapRequest, *runnelv1.SetCompressionRequest, *runnelv1.PauseMirrorRequest, *runnelv1.ResumeMirrorRequest,
+		*runnelv1.AbortMirrorPromotionRequest:
 		run = s.c.repeatable(0)
+	case *runnelv1.CreateMirrorRequest, *runnelv1.UpdateMirrorRequest, *runnelv1.PromoteMirrorRequest, *runnelv1.CopyMirrorLeasesRequest:
+		run = s.c.repeatable(2 * time.Minute) // they wait for the mirror's source
 	case *runnelv1.SettleQueueRecordsRequest:
 		run, queue = s.c.repeatable(0), req.GetQueue()
 	case *runnelv1.ReceiveQueueRecordsRequest: // the records of a lost response return after their timeout

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -58,6 +59,12 @@ func AllowStream[Req any](resource func(context.Context, Req) (string, error), a
 // may do the action on the cluster.
 func ForOperators(action string) Rule {
 	return Rule{rule: rule{operators, always("", []string{action}), theCluster}}
+}
+
+// ForOperatorsStream is ForOperators for a streaming method. home is the cluster's own realm.
+func ForOperatorsStream(home stream.Realm, action string) Rule {
+	cluster := func(context.Context, any) (string, error) { return awsarn.New("runnel", home, "cluster"), nil }
+	return Rule{rule: rule{operators, always("", []string{action}), nil}, each: cluster}
 }
 
 // Unaudited returns r for a data-plane method, whose calls are too many for the audit log.

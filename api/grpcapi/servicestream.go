@@ -32,11 +32,12 @@ var errSendFirst = stream.Errorf(stream.CodeAccessDenied, "access denied: the se
 func (g *gate) checked(srv any, ss grpc.ServerStream, method string, r *Rule, handle grpc.StreamHandler) error {
 	s := &checkedStream{ServerStream: ss, gate: g, rule: r, resources: map[string]bool{}}
 	s.call = call{caller: g.caller(ss.Context()), known: true, decided: g.cfg.Guard.Decides(), guard: g.cfg.Guard, gate: g}
-	if s.call.decided {
-		if err := g.authenticate(ss.Context(), &s.call.caller, method); err != nil {
+	if s.call.decided || r.to == operators {
+		if err := g.identify(ss.Context(), &s.call, r, method); err != nil {
 			g.audit(r, &s.call.caller, auth.Call{Action: r.name(nil), Code: stream.CodeOf(err).String(), Stranger: true})
 			return wire.Status(err)
 		}
+		s.call.decided = !s.call.operates
 	}
 	s.ctx, s.end = context.WithCancelCause(context.WithValue(ss.Context(), callKey{}, &s.call))
 	defer s.end(nil)
@@ -125,6 +126,9 @@ func (s *checkedStream) admit(msg any) error {
 }
 
 func (s *checkedStream) authorize(arn string) error {
+	if s.call.operates {
+		return nil
+	}
 	for _, action := range s.rule.actions(nil) {
 		if err := s.gate.cfg.Guard.Authorize(&s.call.caller, action, arn); err != nil {
 			return refusal(err)

@@ -43,6 +43,10 @@ const (
 	CatalogFull Kind = "catalog_full"
 	// PartitionsMissing means that delivery has written files whose partitions it could not register.
 	PartitionsMissing Kind = "partitions_missing"
+	// MirrorStalled means that a mirror has stopped copying a stream, or keeps failing.
+	MirrorStalled Kind = "mirror_stalled"
+	// MirrorGap means that records expired at a mirror's source before they were copied.
+	MirrorGap Kind = "mirror_gap"
 )
 
 // Class says how the conditions of a kind are reported.
@@ -81,6 +85,8 @@ var Classes = []Class{
 	{Kind: CatalogFilling, Check: "catalog", Tenant: true},
 	{Kind: CatalogFull, Check: "catalog", Tenant: true},
 	{Kind: PartitionsMissing, Check: "catalog", Tenant: true},
+	{Kind: MirrorStalled, Check: "mirrors", Tenant: true},
+	{Kind: MirrorGap, Check: "mirrors", Tenant: true},
 }
 
 // Class returns the kind's row of Classes. A kind that only a newer node knows is reported as a warning.

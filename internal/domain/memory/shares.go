@@ -49,6 +49,8 @@ const (
 	Queries
 	Stacks
 	StackOperations
+	MirrorSources
+	Mirrors
 	SmallBatches
 	Delivery
 	FailingDelivery
@@ -129,6 +131,8 @@ var rules = [uses]rule{
 	Queries:               {name: "queries", min: 1, max: 110, holds: "The node's part of running queries, at 4 MiB each"},
 	Stacks:                {name: "stacks", max: 64, holds: "Templates and resources that requests read"},
 	StackOperations:       {name: "stack_operations", max: 32, holds: "Stacks that are being created, updated or deleted"},
+	MirrorSources:         {name: "mirror_sources", max: 16, floor: 8, holds: "Records on their way to mirrors in other clusters"},
+	Mirrors:               {name: "mirrors", kind: buffering, max: 64, ceiling: 256, holds: "Records that mirrors have read and not yet stored"},
 	SmallBatches:          {name: "small_batches", min: 1, max: 4, holds: "The first 64 KiB of delivery batches, while `delivery` is full"},
 	Delivery:              {name: "delivery", kind: buffering, min: 4, max: 192, holds: "Batches of delivery streams: 3/4 of `--delivery-memory`"},
 	FailingDelivery:       {name: "failing_delivery", kind: buffering, min: 1, max: 64, holds: "Batches for slow or failing destinations: the other 1/4"},

@@ -20,6 +20,7 @@ const (
 	Keys       = "keys"
 	Logs       = "logs"
 	Metrics    = "metrics"
+	Mirrors    = "mirrors"
 	Parameters = "parameters"
 	Queries    = "queries"
 	Queues     = "queues"
@@ -31,8 +32,8 @@ const (
 
 // Optional lists the services that can be disabled.
 var Optional = []string{
-	Browse, Buckets, Catalog, Crawlers, Delivery, Functions, Identity, Keys, Logs, Metrics, Parameters, Queries, Queues, SQL, Stacks,
-	Tables, Traffic,
+	Browse, Buckets, Catalog, Crawlers, Delivery, Functions, Identity, Keys, Logs, Metrics, Mirrors, Parameters, Queries, Queues, SQL,
+	Stacks, Tables, Traffic,
 }
 
 // needs lists the services that a service cannot be used without.

@@ -28,6 +28,12 @@ func (o Owner) OwnsMetadata() bool {
 	return o.responsible(c, raftlog.MetadataGroup, c.LeadsMetadata())
 }
 
+// OwnsGroup reports whether this node does the work for the shards of a data group.
+func (o Owner) OwnsGroup(group uint32) bool {
+	c := o.cluster()
+	return o.responsible(c, group, c.KnownLeader(group) == c.NodeID())
+}
+
 func (o Owner) responsible(c *cluster.Cluster, group uint32, leads bool) bool {
 	m := c.Supervisor().Service(o.Service)
 	if leads {
