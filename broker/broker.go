@@ -20,6 +20,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/ingest"
 	"github.com/runnel-io/runnel/broker/internal/repair"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/streamcopy"
 	"github.com/runnel-io/runnel/broker/internal/streamimport"
 	"github.com/runnel-io/runnel/broker/internal/throttle"
 	"github.com/runnel-io/runnel/broker/metadata"
@@ -51,6 +52,7 @@ type Broker struct {
 	coordinator *coordinator.Service
 	export      *export.Service
 	imports     *streamimport.Service
+	copies      *streamcopy.Service
 	repair      *repair.Service
 
 	services sync.Map // the serviceHandler of each ServiceCall
@@ -120,19 +122,22 @@ func assemble(cfg Config, deps Deps) *Broker {
 		ScaleEvery: cfg.scaleEvery, Fault: cfg.fault,
 	})
 	b.balance = balance.New(b.groups, b.control, b.controller, cfg.ManualBalance)
-	b.caps = capping.New(b.groups, b.control)
-	b.ingest = ingest.New(b.groups, b.throttle, b.keys, ingest.Config{
-		InFlightBytes: cfg.InFlightBytes, ParkedBytes: cfg.ParkedBytes, ReshardTimeout: cfg.reshardTimeout, Caps: b.caps,
-		Peer: func(node string) ingest.Peer { return deps.Peers.Peer(node) },
-	})
 	b.fetch = fetch.New(b.groups, b.throttle, b.keys, fetch.Config{
 		UnlimitedConsumers: cfg.UnlimitedConsumers,
 		Peer:               func(node string) fetch.Peer { return deps.Peers.Peer(node) },
+	})
+	b.caps = capping.New(b.groups, b.control, b.fetch.Views())
+	b.ingest = ingest.New(b.groups, b.throttle, b.keys, ingest.Config{
+		InFlightBytes: cfg.InFlightBytes, ParkedBytes: cfg.ParkedBytes, ReshardTimeout: cfg.reshardTimeout, Caps: b.caps,
+		Peer: func(node string) ingest.Peer { return deps.Peers.Peer(node) },
 	})
 	b.coordinator = coordinator.New(b.groups, b.fetch)
 	b.export = export.New(b.cluster, b.control, deps.kinds(), deps.Tier)
 	b.imports = streamimport.New(streamimport.Deps{
 		Groups: b.groups, Control: b.control, Coordinator: b.coordinator, Keys: b.keys, Caps: b.caps, KMS: deps.Keys,
+	})
+	b.copies = streamcopy.New(streamcopy.Deps{
+		Groups: b.groups, Control: b.control, Keys: b.keys, Caps: b.caps, Views: b.fetch.Views(), CheckDisks: b.imports.CheckDisks,
 	})
 	b.repair = repair.New(repair.Config{
 		Groups: b.groups, Controller: b.controller, Host: deps.Host, Kinds: deps.kinds(), Tier: deps.Tier, Node: deps.Node,

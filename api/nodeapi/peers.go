@@ -182,6 +182,7 @@ func (p *peer) Read(ctx context.Context, req broker.ReadRequest) (part broker.Pa
 	if req.AcceptCompressed {
 		parse = stream.ParseCompressedBlock
 	}
+	var header partHeader
 	for first := true; ; first = false {
 		m, err := answers.Recv()
 		if errors.Is(err, io.EOF) && !first {
@@ -191,9 +192,10 @@ func (p *peer) Read(ctx context.Context, req broker.ReadRequest) (part broker.Pa
 			return broker.Part{}, admitted(wire.FromStatus(err))
 		}
 		if first {
-			if err := json.Unmarshal(m.GetPart(), &part); err != nil {
+			if err := json.Unmarshal(m.GetPart(), &header); err != nil {
 				return broker.Part{}, stream.Wrap(stream.CodeInternal, err, "decode the response from node "+p.node)
 			}
+			part = header.Part
 		}
 		for _, b := range m.GetBlocks() {
 			block, err := parse(b.GetBlock())
@@ -201,7 +203,7 @@ func (p *peer) Read(ctx context.Context, req broker.ReadRequest) (part broker.Pa
 				return broker.Part{}, stream.Wrap(stream.CodeInternal, err, "a block was corrupted in transit from node "+p.node)
 			}
 			part.Blocks = append(part.Blocks, broker.ReadBlock{
-				Block: block, First: stream.Position(b.GetFirst()), Last: stream.Position(b.GetLast()),
+				Block: block, First: stream.Position(b.GetFirst()), Last: stream.Position(b.GetLast()), Origins: header.Origins[len(part.Blocks)],
 			})
 		}
 	}

@@ -45,15 +45,13 @@ func (s *server) Read(m *nodev1.ReadRequest, to grpc.ServerStreamingServer[nodev
 	if err != nil {
 		return wire.Status(err)
 	}
-	blocks := p.Blocks
-	p.Blocks = nil
-	part, err := json.Marshal(p)
+	part, err := json.Marshal(headerOf(p))
 	if err != nil {
 		return wire.Status(stream.Wrap(stream.CodeInternal, err, "encode the response"))
 	}
 	out := &nodev1.ReadResponse{Part: part}
 	size := 0
-	for _, b := range blocks {
+	for _, b := range p.Blocks {
 		encoded := b.Block.Encoded()
 		if size > 0 && size+len(encoded) > chunkBytes {
 			if err := to.Send(out); err != nil {

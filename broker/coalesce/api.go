@@ -1,6 +1,7 @@
 package coalesce
 
 import (
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/internal/domain/precompressed"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/stream"
@@ -20,6 +21,8 @@ type Batch struct {
 	Codec frames.Codec
 	// Precompressed may hold all of the records in compressed form.
 	Precompressed *precompressed.Records
+	// Copied makes the batch a block of a mirror, which is stored whole or not at all.
+	Copied *shardstate.CopiedBlock
 }
 
 // Span is what became of consecutive records of a batch.

@@ -45,7 +45,7 @@ func (c *Coalescer) Append(ctx context.Context, batches []Batch) ([]Result, erro
 	for n, b := range batches {
 		k.results[n].Spans = k.results[n].one[:0]
 		for i := range b.Records {
-			if b.Records[i].Size() > stream.MaxRecordBytes || len(b.Records[i].PartitionKey) >= 1<<16 {
+			if b.Records[i].Size() > b.maxRecordBytes() || len(b.Records[i].PartitionKey) >= 1<<16 {
 				return nil, stream.Errorf(stream.CodeInvalidArgument, "a record of %d bytes is too large", b.Records[i].Size())
 			}
 			k.bytes += int64(b.Records[i].Size()) + recordOverhead

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/internal/domain/precompressed"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/stream"
@@ -39,6 +40,7 @@ type block struct {
 	size       int          // encoded
 	seal       *stream.Seal // nil: it is not encrypted
 	codec      frames.Codec
+	copied     *shardstate.CopiedBlock
 
 	// Set if the block is compressed.
 	body        []byte
@@ -166,7 +168,7 @@ func (c *Coalescer) takeFrom(k *call) (full bool) {
 			overhead = c.overhead(b, class)
 		}
 		n, size := fl.room(b.Records[k.record:], c.cfg.EntryBytes-overhead)
-		if b.Once != nil {
+		if b.Once != nil || b.Copied != nil {
 			n, size = c.wholly(b, n, size)
 		} else if b.Precompressed != nil && k.record == 0 && n < len(b.Records) && fl.size > 0 {
 			n = 0 // parts of it would have to be compressed again
@@ -194,14 +196,19 @@ func (c *Coalescer) takeFrom(k *call) (full bool) {
 // block is sealed as that is.
 func (c *Coalescer) blockOf(b *Batch) (at int, class uint8, why error) {
 	if i, ok := c.filler.byShard.find(c.filler.blocks, b.Shard); ok {
-		return i, 0, nil
+		return i, 0, c.filler.blocks[i].rejects(b)
 	}
-	if class, ok := c.takers.class(b.Shard, b.Seal.KeyNumber()); ok {
+	if class, ok := c.takers.class(b.Shard, b.Seal.KeyNumber()); ok && b.Copied == nil {
 		return -1, class, nil
 	}
 	state, why := c.cfg.Machine.Accepts(b.Shard, b.Seal.KeyNumber())
 	if why == nil {
-		c.takers.add(&state, b.Seal.KeyNumber())
+		why = state.Mirror.Rejects(b.Copied)
+	}
+	if why == nil {
+		if b.Copied == nil {
+			c.takers.add(&state, b.Seal.KeyNumber())
+		}
 		c.floor = max(c.floor, state.ArrivalFloorMs)
 	}
 	return -1, state.Class(), why
@@ -254,7 +261,7 @@ func (fl *filler) take(k *call, at, n, size int) {
 
 func (fl *filler) newBlock(b *Batch, class uint8) int {
 	at, head := len(fl.blocks), int32(len(fl.f.pieces))
-	fl.blocks = append(fl.blocks, block{shard: b.Shard, class: class, codec: b.Codec, head: head, tail: head, size: stream.BlockOverhead})
+	fl.blocks = append(fl.blocks, block{shard: b.Shard, class: class, codec: b.Codec, copied: b.Copied, head: head, tail: head, size: stream.BlockOverhead})
 	fl.f.blocks++
 	fl.byShard.addLast(fl.blocks)
 	return at

@@ -55,7 +55,9 @@ func (c *Coalescer) wholly(b *Batch, n, size int) (records, bytes int) {
 			size += r.Size() + stream.BlockRecordOverhead
 		}
 	}
-	c.once[onceID{b.Shard, b.Once.Producer}] = struct{}{}
+	if b.Once != nil {
+		c.once[onceID{b.Shard, b.Once.Producer}] = struct{}{}
+	}
 	if planted.On(planted.OnceParted) {
 		return n, size
 	}

@@ -81,9 +81,6 @@ func (m *Machine) createStream(c *CreateStream) *stream.Error {
 		settings:   newSettings(c.Settings),
 		superseded: make(chan struct{}),
 	}
-	s.settings.LastCoordinator = m.lastCoordinator()
-	m.sys.nextStream++
-	m.putSettings(s)
 	places := make([]int, len(c.Groups))
 	for i, r := range stream.EvenRanges(len(c.Groups)) {
 		s.shards = append(s.shards, &Shard{
@@ -92,9 +89,17 @@ func (m *Machine) createStream(c *CreateStream) *stream.Error {
 		})
 		places[i] = i
 	}
-	m.names[c.Name] = s.ID
-	m.put(nil, s, places...)
+	m.addStream(s, places)
 	return nil
+}
+
+// addStream stores a new stream. The coordinators of an original may not exist in this cluster.
+func (m *Machine) addStream(s *Stream, places []int) {
+	s.settings.LastCoordinator = m.lastCoordinator()
+	m.sys.nextStream++
+	m.names[s.Name] = s.ID
+	m.putSettings(s)
+	m.put(nil, s, places...)
 }
 
 func (m *Machine) checkGroups(groups ...uint32) *stream.Error {
@@ -194,7 +199,9 @@ func (m *Machine) retentionDone(c *RetentionDone) *stream.Error {
 		return errStale("retention", c.Stream)
 	}
 	s := old.clone()
-	s.FloorMs = old.HorizonMs(m.sys.timeMs)
+	if !s.copying() { // the source may have raised its retention long before
+		s.FloorMs = old.HorizonMs(m.sys.timeMs)
+	}
 	s.RetentionHours = c.Hours
 	m.endOrWait(s)
 	m.put(old, s)
@@ -268,6 +275,9 @@ func (m *Machine) forget(c *Forget) *stream.Error {
 	for _, sh := range old.shards {
 		if drop[sh.ID.Index] {
 			m.batch.Delete(key.MetaShard(sh.ID))
+			if s.copying() {
+				s.FloorMs = max(s.FloorMs, sh.ClosedMs)
+			}
 			continue
 		}
 		s.shards = append(s.shards, sh)

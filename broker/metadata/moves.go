@@ -67,15 +67,9 @@ func (s *Stream) editShard(index uint32, places *[]int) *Shard {
 }
 
 func (m *Machine) beginMove(c *BeginMove) *stream.Error {
-	old, ok := m.streams[c.Stream]
-	if !ok {
-		return stream.Errorf(stream.CodeNotFound, "stream incarnation %d does not exist", c.Stream)
-	}
-	if _, err := m.active(old.Name); err != nil {
+	old, err := m.activeByID(c.Stream)
+	if err != nil || len(c.Moves) == 0 {
 		return err
-	}
-	if len(c.Moves) == 0 {
-		return nil
 	}
 	s, places := old.clone(), []int(nil)
 	for _, move := range c.Moves {
@@ -89,6 +83,8 @@ func (m *Machine) beginMove(c *BeginMove) *stream.Error {
 		case sh.MovingTo != 0:
 			return stream.Errorf(stream.CodeInvalidArgument, "%s is named twice", name)
 		case move.To == sh.Group:
+		case m.checkWritable(s) != nil:
+			return m.checkWritable(s)
 		case sh.Phase != Open:
 			return stream.Errorf(stream.CodeInvalidArgument, "%s is closed, and only open shards can move", name)
 		case !sh.CanMove():

@@ -13,6 +13,9 @@ const maxScaleTarget = 10_000
 // provisioned finds a stream whose owner may change its shards.
 func (m *Machine) provisioned(name string) (*Stream, *stream.Error) {
 	s, err := m.active(name)
+	if err == nil {
+		err = m.checkWritable(s)
+	}
 	if err == nil && s.settings.Mode == OnDemand {
 		return nil, m.reject(name).OnDemandOnly()
 	}
@@ -124,7 +127,8 @@ func (m *Machine) planRound(c *PlanRound) *stream.Error {
 
 func (m *Machine) rescale(c *Rescale) *stream.Error {
 	old, ok := m.streams[c.Stream]
-	if !ok || old.Status != Active || old.Op != nil || old.settings.Mode != OnDemand || old.NextShard != c.First || !old.succeeded(c.Children) {
+	if !ok || old.Status != Active || old.Op != nil || old.settings.Mode != OnDemand || old.NextShard != c.First ||
+		!old.succeeded(c.Children) || m.checkWritable(old) != nil {
 		return errStale("rescaling", c.Stream)
 	}
 	for _, ch := range c.Children {
@@ -240,6 +244,9 @@ func (m *Machine) flip(c *Flip) *stream.Error {
 		places = append(places, i)
 	}
 	places = append(places, s.openAll(at)...)
+	if s.copying() {
+		s.keepSourceTimes(old.Round())
+	}
 	if !s.tiles() {
 		return stream.Errorf(stream.CodeInternal, "round %d of stream incarnation %d does not tile the hash space", c.First, c.Stream)
 	}

@@ -74,7 +74,7 @@ func (op *Operation) fields(f *codec) {
 	f.Uint32(&op.First)
 	f.Uint32(&op.Count)
 	f.Uint32(&op.Hours)
-	f.Require(op.Kind >= OpCreate && op.Kind <= OpMove && op.Step >= StepOpen && op.Step <= StepFinish)
+	f.Require(op.Kind >= OpCreate && op.Kind <= OpRole && op.Step >= StepOpen && op.Step <= StepFinish)
 }
 
 func (s *Stream) encode() []byte { return encode(s.fields) }
@@ -103,6 +103,8 @@ func (sh *Shard) fields(f *codec) {
 	if f.Added(2, &hasHistory); hasHistory != 0 {
 		f.history(&sh.History)
 	}
+	f.AddedString(3, &sh.OriginStart)
+	f.AddedString(4, &sh.OriginEnd)
 }
 
 func encodeShard(sh *Shard) []byte { return encode(sh.fields) }

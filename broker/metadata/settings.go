@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/domain/compression"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -78,6 +79,7 @@ type Settings struct {
 	// LastCoordinator is the highest data group that may coordinate the stream's consumer groups, or 0
 	// for the founding groups. It never changes.
 	LastCoordinator uint32
+	Mirror          mirror.Role `json:",omitzero"`
 }
 
 // newSettings are what a new stream begins with.

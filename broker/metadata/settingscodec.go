@@ -25,6 +25,7 @@ func (s *Settings) fields(f *codec) {
 	f.Added(2, (*uint32)(&s.Compression))
 	f.Added(3, &s.LastCoordinator)
 	f.Added(4, &s.RestoredFrom)
+	f.AddedRole(5, &s.Mirror)
 }
 
 func (f *codec) tags(v *[]Tag) {

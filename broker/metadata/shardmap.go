@@ -35,6 +35,7 @@ const (
 	OpSeal      = shardmap.OpSeal
 	OpUnseal    = shardmap.OpUnseal
 	OpMove      = shardmap.OpMove
+	OpRole      = shardmap.OpRole
 
 	StepOpen   = shardmap.StepOpen
 	StepPlan   = shardmap.StepPlan

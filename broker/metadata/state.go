@@ -120,6 +120,9 @@ func (s *Stream) Round() []*Shard {
 	if s.Op == nil {
 		return nil
 	}
+	if s.copying() {
+		return s.copiedRound()
+	}
 	i, _ := s.find(s.Op.First)
 	return s.shards[i:min(i+int(s.Op.Count), len(s.shards))]
 }

@@ -25,14 +25,7 @@ func (c *BeginRestore) fields(f *codec) {
 	f.String(&c.Name)
 	f.StreamID(&c.Stream)
 	f.Uint32(&c.RetentionHours)
-	list(f, &c.Shards, 37, func(sh *Shard) {
-		f.Uint32(&sh.ID.Index)
-		f.HashRange(&sh.Range)
-		f.Uint32(&sh.Group)
-		f.Time(&sh.CreatedSec)
-		f.OptionalIndex(&sh.Parent)
-		f.OptionalIndex(&sh.Adjacent)
-	})
+	list(f, &c.Shards, 37, f.plannedShard)
 	f.Require(len(c.Shards) > 0)
 	f.Time(&c.MinCreatedSec)
 	list(f, &c.Consumers, 6, func(consumer *Consumer) {
@@ -43,14 +36,28 @@ func (c *BeginRestore) fields(f *codec) {
 	c.Settings.fields(f)
 }
 
+func (f *codec) plannedShard(sh *Shard) {
+	f.Uint32(&sh.ID.Index)
+	f.HashRange(&sh.Range)
+	f.Uint32(&sh.Group)
+	f.Time(&sh.CreatedSec)
+	f.OptionalIndex(&sh.Parent)
+	f.OptionalIndex(&sh.Adjacent)
+}
+
 // NextStream returns the ID that the next new stream gets.
 func (m *Machine) NextStream() stream.StreamID { return m.view.sys.Load().nextStream }
 
-func (m *Machine) beginRestore(c *BeginRestore) *stream.Error {
-	if _, taken := m.names[c.Name]; taken || c.Stream != m.sys.nextStream {
+// checkNext checks a new stream whose ID its proposer has predicted.
+func (m *Machine) checkNext(id stream.StreamID, c *CreateStream) *stream.Error {
+	if _, taken := m.names[c.Name]; taken || id != m.sys.nextStream {
 		return stream.Errorf(stream.CodeUnavailable, "another stream was created at the same time; retry")
 	}
-	if err := m.checkNewSettings(&CreateStream{Name: c.Name, Limits: c.Limits, Settings: c.Settings}); err != nil {
+	return m.checkNewSettings(c)
+}
+
+func (m *Machine) beginRestore(c *BeginRestore) *stream.Error {
+	if err := m.checkNext(c.Stream, &CreateStream{Name: c.Name, Limits: c.Limits, Settings: c.Settings}); err != nil {
 		return err
 	}
 	s := &Stream{
@@ -71,11 +78,7 @@ func (m *Machine) beginRestore(c *BeginRestore) *stream.Error {
 		s.consumers = append(s.consumers, &consumer)
 		m.batch.Set(key.MetaConsumer(s.ID, consumer.Name), encodeConsumer(&consumer))
 	}
-	s.settings.LastCoordinator = m.lastCoordinator() // the original's may not exist in this cluster
-	m.sys.nextStream++
-	m.names[s.Name] = s.ID
-	m.putSettings(s)
-	m.put(nil, s, places...)
+	m.addStream(s, places)
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/dedup"
 	"github.com/runnel-io/runnel/broker/internal/runindex"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/tailcache"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/internal/lib/prefetch"
@@ -30,6 +31,7 @@ type appending struct {
 	blocks  int        // so far
 	refused []error    // by block, up to the last that was
 	tail    tailcache.Entry
+	copied  []shardstate.CopiedBlock
 }
 
 // applyAppend checks the blocks of an entry. A row of which no block is taken is deleted, and
@@ -39,8 +41,8 @@ type appending struct {
 // A leader leaves no positions out. If some are missing, its entry before this one was
 // never stored, as when it tries to hand over its lead: this one is refused, too, or
 // records of a shard would overtake those before them.
-func (m *Machine) applyAppend(b *storage.Batch, at Stamp, rows []raftlog.Row, once []OncePart, refusal error) (any, error) {
-	a := appending{b: b, at: at, once: once, refusal: refusal}
+func (m *Machine) applyAppend(b *storage.Batch, at Stamp, rows []raftlog.Row, c Append, refusal error) (any, error) {
+	a := appending{b: b, at: at, once: c.Once, copied: c.Copied, refusal: refusal}
 	for i, r := range rows {
 		prefetch.Slice(r.Value[:min(len(r.Value), rowAhead)])
 		k, err := m.parseKey(r.Key)
@@ -130,7 +132,7 @@ func (m *Machine) applyBlock(a *appending, k key.BlockKey, value []byte, left in
 // nil if there is none. It tells the segment that takes it, and the shard is up to date then; or it notes
 // why none does. The error is for what must halt the group.
 func (m *Machine) admit(a *appending, k *key.BlockKey, s *shard, block *stream.Outline) (*segment, error) {
-	parts := partsOf(&a.once, a.blocks)
+	parts, copied := partsOf(&a.once, a.blocks), a.takeCopied()
 	if err := m.check(k, block, a.at, parts); err != nil {
 		return nil, err
 	}
@@ -145,12 +147,19 @@ func (m *Machine) admit(a *appending, k *key.BlockKey, s *shard, block *stream.O
 		why = refuses(s, k, block, a.at)
 	}
 	if why == nil {
+		why = s.Mirror.Rejects(copied)
+	}
+	if why == nil {
 		seg, why = m.segmentFor(a.b, k)
 	}
 	if why != nil {
 		a.refused = append(a.refused, make([]error, a.blocks-len(a.refused))...)
 		a.refused[a.blocks-1] = why
 		return nil, nil
+	}
+	if copied != nil {
+		s.Mirror = s.Mirror.WithBlock(copied, m.state.next-1)
+		m.touch(s)
 	}
 	for _, p := range parts {
 		m.producers.Remember(a.b, m.group, dedup.ID{Shard: k.Shard, Producer: p.Producer}, dedup.Batch{

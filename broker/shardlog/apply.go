@@ -52,7 +52,7 @@ func (m *Machine) apply(b *storage.Batch, e raftlog.Committed) (any, error) {
 	}
 	m.producers.Expire(b, m.group, m.state.livedMs)
 	if c, ok := c.(Append); ok {
-		return m.applyAppend(b, at, e.Rows, c.Once, refusal)
+		return m.applyAppend(b, at, e.Rows, c, refusal)
 	}
 	if len(e.Rows) != 0 {
 		return nil, fmt.Errorf("a command of kind %d carries rows", c.kind())
@@ -76,7 +76,7 @@ type selfApplying interface {
 
 func (m *Machine) applyControl(b *storage.Batch, c Command) (any, error) {
 	switch c.(type) {
-	case CloseShards, SetRetention, SetSealing, DeleteShards, FenceShards, AdoptShards:
+	case CloseShards, SetRetention, SetSealing, DeleteShards, FenceShards, AdoptShards, SetRole:
 		m.batch.commanded = true
 	}
 	switch c := c.(type) {

@@ -1,6 +1,9 @@
 package shardlog
 
-import "github.com/runnel-io/runnel/stream"
+import (
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
+	"github.com/runnel-io/runnel/stream"
+)
 
 // Stamp is what the leader puts on every command: its term, against which
 // Apply holds the term of the entry, and its time, which never goes back.
@@ -25,6 +28,8 @@ type Append struct {
 	// Once names the records that are stored once: a block with one that the shard
 	// has already is refused. In the order of the rows, and in a row of the records.
 	Once []OncePart
+	// Copied marks the blocks of mirrors, in their order. It needs format version 6.
+	Copied []shardstate.CopiedBlock
 }
 
 // Prepare makes shards known. They take no records before OpenShards.

@@ -30,9 +30,10 @@ const (
 	kindFence        kind = 14
 	kindAdopt        kind = 15
 	kindRetire       kind = 16
+	kindAppendCopies kind = 17
+	kindSetRole      kind = 18
 )
 
-func (Append) kind() kind       { return kindAppend }
 func (Prepare) kind() kind      { return kindPrepare }
 func (OpenShards) kind() kind   { return kindOpen }
 func (CloseShards) kind() kind  { return kindClose }
@@ -78,6 +79,10 @@ func decodeBody(r *reader, k kind) Command {
 	switch k {
 	case kindAppend:
 		return decodeAppend(r)
+	case kindAppendCopies:
+		return decodeAppendCopies(r)
+	case kindSetRole:
+		return SetRole{shardstate.ReadRoleChange(r.Reader), r.shards()}
 	case kindPrepare:
 		return decodePrepare(r)
 	case kindOpen:

@@ -213,7 +213,7 @@ func (m *Machine) mayBeSaved(s *shard, p *Checkpoint, member string, save Save) 
 		return nil // it stays as it is, and says no less than this
 	case save.Next < p.Next && !planted.On(planted.BackwardSave):
 		return stream.Errorf(stream.CodeInvalidArgument, "the checkpoint of %s is at position %d and cannot move back to %d", name, p.Next, save.Next)
-	case save.Next > m.state.next:
+	case save.Next > max(m.state.next, s.Mirror.Get().Last.Position+1):
 		return stream.Errorf(stream.CodeInvalidArgument, "position %d is beyond the last position assigned in %s", save.Next, name)
 	case save.Finished && s.Phase != Closed:
 		return stream.Errorf(stream.CodeInvalidArgument, "cannot mark %s as finished: the shard is still open", name)

@@ -86,6 +86,7 @@ func (m *Machine) setRetention(c SetRetention) Answer {
 		}
 		if s.RetentionHours != c.Hours {
 			s.FloorMs = max(0, s.HorizonMs(m.state.timeMs))
+			s.Mirror = s.Mirror.WithFloor(m.state.timeMs, s.RetentionMs())
 			s.RetentionHours = c.Hours
 			m.batch.retention = true
 			m.touch(s)

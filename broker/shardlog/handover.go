@@ -41,7 +41,8 @@ func (c FenceShards) apply(m *Machine, _ *storage.Batch) (any, error) {
 			return answer
 		}
 		if s.Phase == Open && (s.History().Count() == d.Moves || planted.On(planted.MoveLateFence)) {
-			left := spans.Span{Group: m.group, Last: s.LastPosition, LastMs: s.LastArrivalMs}
+			seen := shardstate.Visible(s.state())
+			left := spans.Span{Group: m.group, Last: seen.LastPosition, LastMs: seen.LastArrivalMs}
 			shardstate.Leave(&s.ShardLife, s.History().Without(d.DroppedLast).After(left, d.To))
 			// Strictly later, so that arrival times alone order the spans.
 			s.ArrivalFloorMs = max(s.ArrivalFloorMs, m.state.timeMs+1)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/dedup"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -90,6 +91,9 @@ func partsOf(once *[]OncePart, block int) []OncePart {
 }
 
 func (c Append) encode(dst []byte) []byte {
+	if len(c.Copied) > 0 {
+		dst = putList(dst, c.Copied, shardstate.PutCopiedBlock)
+	}
 	if len(c.Once) == 0 {
 		return dst
 	}
@@ -101,7 +105,7 @@ func (c Append) encode(dst []byte) []byte {
 	return dst
 }
 
-func decodeAppend(r *reader) Command {
+func decodeAppend(r *reader) Append {
 	if r.Len() == 0 {
 		return Append{}
 	}

@@ -148,7 +148,7 @@ func (m *Machine) Wait(ctx context.Context, id stream.ShardID, from stream.Posit
 			return errUnknownShard(id)
 		}
 		state, changed := s.changed()
-		switch {
+		switch state = shardstate.Visible(state); {
 		case state.Phase == 0 || state.Phase == Deleting:
 			return errUnknownShard(id)
 		case state.LastPosition >= from && state.LastPosition > 0, state.Phase == Closed:

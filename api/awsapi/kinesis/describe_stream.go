@@ -1,6 +1,7 @@
 package kinesis
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -99,9 +100,9 @@ func shardMembers(o shape.Out, sh *broker.ShardInfo) {
 	}
 	hashKeyRange(o, sh.Range)
 	o.Struct("SequenceNumberRange", func(o shape.Out) {
-		o.Text("StartingSequenceNumber", sh.Start.String())
+		o.Text("StartingSequenceNumber", cmp.Or(sh.OriginStart, sh.Start.String()))
 		if sh.Closed {
-			o.Text("EndingSequenceNumber", sh.End.String())
+			o.Text("EndingSequenceNumber", cmp.Or(sh.OriginEnd, sh.End.String()))
 		}
 	})
 }

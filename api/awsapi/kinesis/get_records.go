@@ -123,7 +123,12 @@ func recordList(o shape.Out, records iter.Seq2[broker.Stamp, stream.Record]) {
 		var text seqtext.Writer
 		for stamp, rec := range records {
 			o.BeginStructure()
-			text.Sequence(o, "SequenceNumber", stamp.Sequence)
+			if stamp.Origin != nil {
+				o.Text("SequenceNumber", stamp.Origin.Number)
+				stamp.ArrivedMs = stamp.Origin.ArrivedMs
+			} else {
+				text.Sequence(o, "SequenceNumber", stamp.Sequence)
+			}
 			o.Time("ApproximateArrivalTimestamp", stamp.ArrivedMs)
 			o.Blob("Data", rec.Data)
 			shapes.WriteText(o, "PartitionKey", rec.PartitionKey)

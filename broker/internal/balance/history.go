@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/balance/planner"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/layout"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/domain/spans"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -112,7 +113,8 @@ func (svc *Service) input(l *layout.Layout) planner.Input {
 				continue
 			}
 			t := h.shards[sh.ID]
-			one := planner.Shard{ID: sh.ID, Group: sh.Group, Volume: recent.shards[sh.ID].volume, Pinned: !sh.CanMove() || resting(sh.History, nowMs)}
+			pinned := !sh.CanMove() || resting(sh.History, nowMs) || s.Settings().Mirror.State != mirror.Writable
+			one := planner.Shard{ID: sh.ID, Group: sh.Group, Volume: recent.shards[sh.ID].volume, Pinned: pinned}
 			for i := range in.Samples {
 				one.Load[i] = planner.Cost(t.bytes[i], t.records[i])
 			}

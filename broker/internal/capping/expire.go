@@ -132,7 +132,7 @@ func (svc *Service) handleExpire(ctx context.Context, c expireCall) (cluster.Emp
 		return cluster.Empty{}, cluster.ErrNoLeader
 	}
 	checkpoints, err := svc.checkpointsFor(ctx, g, c.Streams)
-	behind := g.readersBehind(ctx, c, checkpoints)
+	behind := g.readersBehind(ctx, svc.views, c, checkpoints)
 	// Report first: a proposal that fails may still be applied, and a retry would find no records.
 	svc.noteOvertaken(behind, c.limit())
 	for _, id := range c.Streams {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/shardview"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/caps"
@@ -27,6 +28,7 @@ type Service struct {
 	meta    *metadata.Machine
 	groups  *shardgroup.Service
 	control *control.Service
+	views   *shardview.Service
 	home    stream.Realm
 
 	decoded atomic.Pointer[decodedSet]
@@ -53,10 +55,10 @@ type decodedSet struct {
 var noCaps caps.Set
 
 // New registers the service's peer calls and its conditions. The cluster must not be open yet.
-func New(groups *shardgroup.Service, ctl *control.Service) *Service {
+func New(groups *shardgroup.Service, ctl *control.Service, views *shardview.Service) *Service {
 	c := groups.Cluster()
 	svc := &Service{
-		cluster: c, meta: c.Metadata(), groups: groups, control: ctl, home: groups.Account().Realm(),
+		cluster: c, meta: c.Metadata(), groups: groups, control: ctl, views: views, home: groups.Account().Realm(),
 		hurry: make(chan struct{}, 1), replicas: map[uint32]*replica{}, measured: make(chan struct{}),
 		overtaken: map[readerOf]overtaking{},
 	}

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
+	"github.com/runnel-io/runnel/broker/internal/shardview"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/domain/caps"
 	"github.com/runnel-io/runnel/internal/domain/health"
@@ -56,18 +58,24 @@ func (svc *Service) listReaders(ctx context.Context) (all []caps.Reader, err err
 
 // readersBehind returns the readers that a call would take records from. It must run before they
 // expire: positions have gaps, so afterwards nothing shows whether a reader has skipped any.
-func (g *replica) readersBehind(ctx context.Context, c expireCall, checkpoints []checkpoint) map[readerOf]bool {
+func (g *replica) readersBehind(ctx context.Context, views *shardview.Service, c expireCall, checkpoints []checkpoint) map[readerOf]bool {
 	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
 	defer cancel()
 	behind := map[readerOf]bool{}
 	check := func(name string, id stream.ShardID, next stream.Position, sinceMs int64) {
 		s, ok := g.Machine.Shard(id)
 		who, floorMs := readerOf{id.Stream, name}, max(sinceMs, s.HorizonMs(g.Coalescer.ExpiryMs()))
-		if !ok || s.Phase == shardlog.Deleting || behind[who] || next > s.LastPosition || floorMs >= c.BeforeMs {
+		if !ok || s.Phase == shardlog.Deleting || behind[who] || next > shardstate.Visible(s).LastPosition || floorMs >= c.BeforeMs {
 			return
 		}
+		view := views.Of(g.Group, &s)
+		stored, _, err := view.Stored(ctx, next, sinceMs)
+		var lag shardlog.Lag
+		if err == nil {
+			lag, err = g.Machine.LagContext(ctx, id, stored, floorMs)
+		}
 		// If the next record cannot be read, the reader is probably stuck at it too.
-		if lag, err := g.Machine.LagContext(ctx, id, next, floorMs); err != nil || lag.Records > 0 && lag.ArrivedMs < c.BeforeMs {
+		if err != nil || lag.Records > 0 && lag.ArrivedMs < c.BeforeMs {
 			behind[who] = true
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
@@ -83,6 +84,8 @@ func (svc *Service) step(ctx context.Context, s *metadata.Stream) error {
 		return svc.finishDeletion(ctx, s)
 	case s.Op.Kind == metadata.OpMove:
 		return svc.moveRound(ctx, s)
+	case s.Op.Kind == metadata.OpRole:
+		return svc.changeRole(ctx, s)
 	case s.Op.Kind == metadata.OpRetention:
 		return svc.changeRetention(ctx, s)
 	case s.Op.Kind == metadata.OpSeal, s.Op.Kind == metadata.OpUnseal:
@@ -241,6 +244,9 @@ func (svc *Service) prepare(ctx context.Context, s *metadata.Stream, shards []*m
 		}
 		return shardlog.Prepare{Shards: specs}
 	})
+	if err == nil && s.Settings().Mirror.State == mirror.Copying {
+		return svc.sendRole(ctx, s, shards)
+	}
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/scaling"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -62,7 +63,8 @@ func (s *Scaler) run(ctx context.Context) {
 func (s *Scaler) Look(ctx context.Context) {
 	var all []*metadata.Stream
 	s.svc.meta.All(func(st *metadata.Stream) bool {
-		if st.Settings().Mode == metadata.OnDemand && st.Status != metadata.Creating && st.Status != metadata.Deleting {
+		set := st.Settings()
+		if set.Mode == metadata.OnDemand && set.Mirror.State == mirror.Writable && st.Status != metadata.Creating && st.Status != metadata.Deleting {
 			all = append(all, st)
 		}
 		return true

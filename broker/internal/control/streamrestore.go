@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/keyname"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // BeginRestoreLocal places the shards of c, generates its data key and proposes it on the metadata
@@ -13,24 +14,33 @@ func (svc *Service) BeginRestoreLocal(ctx context.Context, c *metadata.BeginRest
 	if have := svc.meta.ChargedShards(); have+openShards > svc.cfg.ShardLimit {
 		return svc.account.ShardLimit(c.Name, have, svc.cfg.ShardLimit, openShards)
 	}
-	groups, err := svc.place(svc.GroupsWithLeader(ctx), len(c.Shards))
-	if err != nil {
+	if err := svc.placeShards(ctx, c.Shards); err != nil {
 		return err
 	}
-	for i, group := range groups {
-		c.Shards[i].Group = group
-	}
 	c.Stream, c.Limits = svc.meta.NextStream(), svc.limits()
-	original, _ := c.Settings.NewestKey() // shows the ring key, even if its KMS name is gone
-	c.Settings.DataKeys = nil
-	if keyID := c.Settings.KeyID; keyID != "" {
-		wrapped, err := svc.keys.DataKeys.Generate(keyname.ForStream(ctx, svc.account.Realm(), c.Name, original.Wrapped), c.Stream, keyID)
-		if err != nil {
-			return err
-		}
-		c.Settings.DataKeys = []metadata.DataKey{{Number: 1, SinceMs: svc.cluster.MetadataTimeMs(), Wrapped: wrapped}}
+	if err := svc.replaceDataKeys(ctx, c.Name, c.Stream, &c.Settings); err != nil {
+		return err
 	}
-	_, err = svc.propose(ctx, c)
+	_, err := svc.propose(ctx, c)
+	return err
+}
+
+func (svc *Service) placeShards(ctx context.Context, shards []metadata.Shard) error {
+	groups, err := svc.place(svc.GroupsWithLeader(ctx), len(shards))
+	for i, group := range groups {
+		shards[i].Group = group
+	}
+	return err
+}
+
+// replaceDataKeys gives the settings of a new stream a data key of their own, if they name a master key.
+func (svc *Service) replaceDataKeys(ctx context.Context, name string, id stream.StreamID, set *metadata.Settings) error {
+	original, _ := set.NewestKey() // shows the ring key, even if its KMS name is gone
+	if set.DataKeys = nil; set.KeyID == "" {
+		return nil
+	}
+	wrapped, err := svc.keys.DataKeys.Generate(keyname.ForStream(ctx, svc.account.Realm(), name, original.Wrapped), id, set.KeyID)
+	set.DataKeys = []metadata.DataKey{{Number: 1, SinceMs: svc.cluster.MetadataTimeMs(), Wrapped: wrapped}}
 	return err
 }
 

@@ -1,10 +1,12 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
@@ -42,12 +44,10 @@ func (svc *Service) lagIn(ctx context.Context, g *shardgroup.Group, q lagQuery) 
 	if !ok || s.Phase == shardlog.Deleting {
 		return lagCount{}, nil
 	}
-	q.FloorMs = max(q.FloorMs, s.HorizonMs(g.Coalescer.ExpiryMs()))
-	here, err := g.Machine.LagContext(ctx, q.ID, q.Next, q.FloorMs)
+	q.FloorMs = max(q.FloorMs, shardstate.Visible(s).HorizonMs(g.Coalescer.ExpiryMs()))
+	here, err := svc.storedLag(ctx, g, s, q)
 	if err != nil {
-		if here, ok = svc.estimateEvictedLag(g.ID, s, q.Next, q.FloorMs); !ok {
-			return lagCount{}, err
-		}
+		return lagCount{}, err
 	}
 	nowMs := g.Coalescer.NowMs()
 	count := lagCount{query: q, earlier: estimateSpans(s, q, nowMs)}
@@ -56,6 +56,24 @@ func (svc *Service) lagIn(ctx context.Context, g *shardgroup.Group, q lagQuery) 
 		count.lag = lag{here.Records, max(0, nowMs-here.ArrivedMs)}
 	}
 	return count, nil
+}
+
+// storedLag falls back to an upper bound if the first selected record cannot be read.
+func (svc *Service) storedLag(ctx context.Context, g *shardgroup.Group, s shardlog.ShardState, q lagQuery) (shardlog.Lag, error) {
+	view := svc.fetch.Views().Of(g, &s)
+	next, copiedMs, err := view.Stored(ctx, q.Next, q.FloorMs)
+	if err != nil {
+		return shardlog.Lag{Records: min(s.Records, uint64(s.Total().LastPosition+1-q.Next)), ArrivedMs: s.Mirror.Last.ArrivedMs}, nil
+	}
+	here, err := g.Machine.LagContext(ctx, q.ID, next, q.FloorMs)
+	if err != nil {
+		var ok bool
+		if here, ok = svc.estimateEvictedLag(g.ID, s, next, q.FloorMs); !ok {
+			return here, err
+		}
+	}
+	here.ArrivedMs = cmp.Or(copiedMs, here.ArrivedMs)
+	return here, nil
 }
 
 // estimateSpans returns, by group, the lag in a shard's earlier spans as far as its history shows it.

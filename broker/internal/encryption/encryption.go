@@ -92,7 +92,7 @@ func (svc *Service) openBlock(r shardgroup.ShardRef, g *shardgroup.Group, key *s
 
 // ExpandStored is Expand for a block of this node's replica, which it reports as corrupt on failure.
 func (svc *Service) ExpandStored(r shardgroup.ShardRef, group uint32, block stream.Block) (stream.Block, error) {
-	block, err := svc.Expand(r, block)
+	block, err := svc.expand(r, group, block)
 	return block, svc.reportCorrupt(r, group, err)
 }
 
@@ -102,10 +102,14 @@ const smallBlockBytes = 32 << 10
 // Expand returns a decrypted block in the form that yields records. Readers share the result if the
 // block is in the tail cache.
 func (svc *Service) Expand(r shardgroup.ShardRef, block stream.Block) (stream.Block, error) {
+	return svc.expand(r, r.Shard.GroupAt(block.Last()), block)
+}
+
+func (svc *Service) expand(r shardgroup.ShardRef, group uint32, block stream.Block) (stream.Block, error) {
 	if !block.Compressed() {
 		return block, nil
 	}
-	if expanded, hit, err := svc.groups.Cache.Expand(r.Shard.GroupAt(block.Last()), r.Shard.ID, block); hit {
+	if expanded, hit, err := svc.groups.Cache.Expand(group, r.Shard.ID, block); hit {
 		return expanded, err
 	}
 	// A reader learns only afterwards that a block exceeds the memory that it has reserved. Thousands of

@@ -3,7 +3,7 @@ package fetch
 import (
 	"context"
 
-	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/shardview"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/domain/spans"
 	"github.com/runnel-io/runnel/stream"
@@ -15,7 +15,7 @@ const inFlightMs = 10_000
 // findExpired sets p.Expired and p.UnreadSinceMs for a read that saw the shard in state st at nowMs.
 // Almost every read skips positions, which belong to other shards. The store is searched only if
 // the reader's next record can be older than the horizon.
-func findExpired(ctx context.Context, g *shardgroup.Group, st shardlog.ShardState, in piece, nowMs int64, req ReadRequest, p *Part) (err error) {
+func findExpired(ctx context.Context, view *shardview.View, skippedCopies bool, st shardlog.ShardState, in piece, nowMs int64, req ReadRequest, p *Part) (err error) {
 	next := p.Next
 	if len(p.Blocks) > 0 {
 		next = p.Blocks[0].First
@@ -26,13 +26,13 @@ func findExpired(ctx context.Context, g *shardgroup.Group, st shardlog.ShardStat
 	}
 	switch {
 	case next <= req.From:
-	case passed(in.dropped), passed(in.Span):
+	case passed(in.dropped), passed(in.Span), skippedCopies:
 		p.Expired = stream.ExpiredRange{From: req.From, Next: next, Certain: true}
-	case max(req.UnreadSinceMs, st.OpenedMs-inFlightMs) < st.HorizonMs(nowMs):
-		p.Expired, err = g.Machine.ExpiredBetween(ctx, st.ID, req.From, next)
+	case max(req.UnreadSinceMs, st.OpenedMs-inFlightMs) < max(st.HorizonMs(nowMs), view.StoredFloorMs()):
+		p.Expired, err = view.ExpiredBetween(ctx, req.From, next)
 	}
 	p.UnreadSinceMs = max(req.UnreadSinceMs, p.ArrivedMs)
-	if p.Next > st.LastPosition && !in.earlier {
+	if p.Next > st.LastPosition && !in.earlier && !st.Mirror.Copying() {
 		p.UnreadSinceMs = max(p.UnreadSinceMs, nowMs-inFlightMs)
 	}
 	return err

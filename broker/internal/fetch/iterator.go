@@ -38,14 +38,14 @@ func (svc *Service) readable(ctx context.Context, name, shard string) (shardgrou
 	return svc.groups.ShardOf(s, index)
 }
 
-// state returns the shard's current state in its group.
+// state returns the shard's current state in its group, as readers see it.
 func (svc *Service) state(r shardgroup.ShardRef, g *shardgroup.Group) (shardlog.ShardState, error) {
 	if !g.Coalescer.Serving() {
 		if damaged := g.Raft.Status().Quarantined; damaged != nil {
 			return shardlog.ShardState{}, stream.Wrap(stream.CodeCorrupt, damaged, "the shard's group is quarantined")
 		}
 	}
-	st, ok := g.Machine.Shard(r.Shard.ID)
+	st, ok := visibleState(g, r.Shard.ID)
 	if !ok || st.Phase == shardlog.Deleting {
 		return st, svc.account.ShardGone(r.Shard.ID.Index, r.Stream.Name)
 	}
@@ -154,6 +154,9 @@ func (svc *Service) position(ctx context.Context, r shardgroup.ShardRef, g *shar
 	}
 	switch from.Kind {
 	case stream.AtSequence, stream.AfterSequence:
+		if isForeign(r.Shard, from.Sequence) {
+			return svc.foreignPosition(ctx, r, from)
+		}
 		seq, err := svc.parseSequence(r, from.Sequence, c.Caller)
 		if err != nil {
 			return 0, err
@@ -167,6 +170,11 @@ func (svc *Service) position(ctx context.Context, r shardgroup.ShardRef, g *shar
 	case stream.Latest:
 		return svc.latest(ctx, r, g)
 	case stream.AtTimestamp:
+		if c.Caller != "" { // readShard drops the earlier records itself
+			if err := svc.awaitCopied(ctx, r, g, from.TimestampMs); err != nil {
+				return 0, err
+			}
+		}
 		return svc.atTimestamp(ctx, r, g, from.TimestampMs)
 	}
 	return 1, nil // TRIM_HORIZON: reads skip expired records

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
+	"github.com/runnel-io/runnel/broker/internal/shardview"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/stream"
@@ -23,6 +25,7 @@ type ExtentsRequest struct {
 // Extents is the response to an ExtentsRequest.
 type Extents struct {
 	// Next is a position before which all records of the group are accounted for. Later ones may be.
+	// It says nothing about copied records, whose positions are those of their source.
 	Next    stream.Position `json:"Next"`
 	Records uint64          `json:"Records"` // ever stored in the shards of interest, listed or not
 	Shards  []Extent        `json:"Shards"`
@@ -76,7 +79,7 @@ func (svc *Service) handleExtents(_ context.Context, req ExtentsRequest) (Extent
 			return
 		}
 		e.Records += st.Records
-		if st.LastPosition >= max(req.From, 1) && st.LastArrivalMs >= st.HorizonMs(nowMs) {
+		if st = shardstate.Visible(st); st.LastPosition >= max(req.From, 1) && st.LastArrivalMs >= st.HorizonMs(nowMs) {
 			e.Shards = append(e.Shards, Extent{Index: st.ID.Index, First: st.FirstPosition, Last: st.LastPosition, LastMs: st.LastArrivalMs})
 		}
 	})
@@ -119,7 +122,7 @@ func (svc *Service) handlePeek(ctx context.Context, req PeekRequest) (Peeked, er
 		return Peeked{}, err
 	}
 	span := shardSpan{
-		machine: g.Machine, shard: req.Shard, floorMs: max(req.SinceMs, st.HorizonMs(g.Coalescer.ExpiryMs())),
+		view: svc.views.Of(g, &st), floorMs: max(req.SinceMs, st.HorizonMs(g.Coalescer.ExpiryMs())),
 		from: max(req.From, st.FirstPosition), before: min(req.Before, st.LastPosition+1),
 	}
 	var blocks []stream.Block
@@ -150,8 +153,7 @@ func (svc *Service) handlePeek(ctx context.Context, req PeekRequest) (Peeked, er
 
 // shardSpan is the positions [from, before) of a shard.
 type shardSpan struct {
-	machine      *shardlog.Machine
-	shard        stream.ShardID
+	view         shardview.View
 	from, before stream.Position
 	floorMs      int64
 }
@@ -161,7 +163,8 @@ func (s shardSpan) read(ctx context.Context, at stream.Position, maxBytes int) (
 	if at >= s.before {
 		return nil, nil
 	}
-	blocks, _, err := s.machine.ReadContext(ctx, s.shard, at, s.floorMs, int(min(s.before-at, stream.MaxReadRecords)), max(maxBytes, 1))
+	read, err := s.view.Read(ctx, at, s.floorMs, int(min(s.before-at, stream.MaxReadRecords)), max(maxBytes, 1))
+	blocks := read.Blocks
 	if i := slices.IndexFunc(blocks, func(b stream.Block) bool { return b.Header().First >= s.before }); i >= 0 {
 		blocks = blocks[:i]
 	}

@@ -32,7 +32,8 @@ type Progress struct {
 	Readable []int `json:"Readable"`
 	// WatermarkMs is the least arrival time that a record can ever have at any other place, or in
 	// a descendant of its shard. It is the time of an applied log entry, and the state machine
-	// rejects entries with an earlier time, so it holds under any later leader and any clock.
+	// rejects entries with an earlier time, so it holds under any later leader and any clock. For the
+	// shards of a copy it is no later than what their mirror has copied.
 	WatermarkMs int64 `json:"WatermarkMs"`
 	// NowMs is the arrival time that the leader would give a record now.
 	NowMs int64 `json:"NowMs"`
@@ -61,13 +62,16 @@ func (svc *Service) handleProgress(ctx context.Context, req ProgressRequest) (Pr
 			return Progress{}, cluster.ErrNoLeader
 		}
 		changed := g.Machine.Changed()
-		p := Progress{WatermarkMs: g.Machine.WatermarkMs(), NowMs: g.Coalescer.NowMs()} // before the shards are examined
+		groupMs := g.Machine.WatermarkMs() // before the shards are examined
+		p := Progress{WatermarkMs: svc.copiedWatermark(g, req.Places, groupMs), NowMs: g.Coalescer.NowMs()}
 		p.Readable = readablePlaces(g, req.Places)
 		if len(p.Readable) > 0 || req.UntilMs > 0 && p.WatermarkMs >= req.UntilMs || ctx.Err() != nil {
 			return p, nil
 		}
 		pause := leadershipPollInterval
-		if req.UntilMs > 0 {
+		if req.UntilMs > 0 && groupMs >= req.UntilMs {
+			pause = copyPollInterval
+		} else if req.UntilMs > 0 {
 			pause = time.Duration(min(req.UntilMs-p.NowMs, pause.Milliseconds()))*time.Millisecond + tickGrace
 		}
 		if pause <= 0 {

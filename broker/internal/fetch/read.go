@@ -85,7 +85,7 @@ func (svc *Service) NearTail(ctx context.Context, token string) bool {
 		return false
 	}
 	g := svc.groups.Get(r.Shard.GroupAt(from))
-	return g != nil && g.Machine.NearTail(r.Shard.ID, from)
+	return g != nil && nearTail(g, r.Shard.ID, from)
 }
 
 // ReadRequest asks for a part of a shard.
@@ -270,8 +270,10 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 	if err != nil {
 		return Part{}, err
 	}
-	blocks, next, err := g.Machine.ReadContext(ctx, r.Shard.ID, max(req.From, in.dropped.Last+1), st.HorizonMs(knownMs), req.MaxRecords, req.MaxBytes)
-	if blocks, next = in.cut(blocks, next); err == nil && !in.earlier && next > st.LastPosition+1 {
+	view := svc.views.Of(g, &st)
+	read, err := view.Read(ctx, max(req.From, in.dropped.Last+1), st.HorizonMs(knownMs), req.MaxRecords, req.MaxBytes)
+	blocks, next := in.cut(read.Blocks, read.Next)
+	if err == nil && !in.earlier && next > st.LastPosition+1 {
 		err = checkUnmoved(g, &st)
 	}
 	if knownMs < nowMs && errors.Is(err, tier.ErrMissing) {
@@ -292,9 +294,12 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 	if err != nil && len(p.Blocks) == 0 { // otherwise the next read begins at the corrupt block
 		return Part{}, err
 	}
+	for i := range min(len(p.Blocks), len(read.Origins)) {
+		p.Blocks[i].Origins = read.Origins[i]
+	}
 	svc.finishPart(r, &p, st, in, g.Coalescer)
 	if req.ReportExpired {
-		if err := findExpired(ctx, g, st, in, knownMs, req, &p); err != nil {
+		if err := findExpired(ctx, &view, read.SkippedCopies, st, in, knownMs, req, &p); err != nil {
 			return Part{}, svc.readError(r, err)
 		}
 	}

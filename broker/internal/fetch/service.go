@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/encryption"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/shardview"
 	"github.com/runnel-io/runnel/broker/internal/throttle"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/quota"
@@ -37,6 +38,7 @@ type Service struct {
 	groups   *shardgroup.Service
 	throttle *throttle.Service
 	keys     *encryption.Service
+	views    *shardview.Service
 
 	claims  claims
 	watches watches
@@ -55,7 +57,7 @@ func New(groups *shardgroup.Service, quotas *throttle.Service, keys *encryption.
 	c := groups.Cluster()
 	svc := &Service{
 		cfg: cfg, cluster: c, meta: c.Metadata(), account: groups.Account(), groups: groups, throttle: quotas, keys: keys,
-		watches: watches{groups: map[uint32]*watchedGroup{}},
+		views: shardview.New(groups, keys), watches: watches{groups: map[uint32]*watchedGroup{}},
 	}
 	if quotas.Enabled() {
 		svc.claims.begun = quota.NewKeyed[claimKey](1)
@@ -67,5 +69,6 @@ func New(groups *shardgroup.Service, quotas *throttle.Service, keys *encryption.
 	cluster.Handle(c, callExtents, svc.handleExtents)
 	cluster.Handle(c, callSeek, svc.handleSeek)
 	cluster.Handle(c, callPeek, svc.handlePeek)
+	cluster.Handle(c, callNumber, svc.handleNumber)
 	return svc
 }

@@ -87,7 +87,8 @@ func (svc *Service) seekTime(ctx context.Context, g *shardgroup.Group, st shardl
 			return p, err
 		}
 	}
-	p, err := g.Machine.SeekTimeContext(ctx, st.ID, ms)
+	view := svc.views.Of(g, &st)
+	p, err := view.SeekTime(ctx, ms)
 	return max(p, st.History().Last()+1), cmp.Or(err, checkUnmoved(g, &st))
 }
 
@@ -99,7 +100,10 @@ func (svc *Service) handleSeek(ctx context.Context, c seekCall) (stream.Position
 	if err != nil {
 		return 0, err
 	}
-	return g.Machine.SeekTimeContext(ctx, c.Shard, c.Ms)
+	st, _ := g.Machine.Shard(c.Shard)
+	st.ID = c.Shard // for the error if it is gone
+	view := svc.views.Of(g, &st)
+	return view.SeekTime(ctx, c.Ms)
 }
 
 // checkUnmoved returns an error if a shard has moved since it had state st. It may have returned, too.

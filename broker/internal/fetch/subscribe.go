@@ -365,7 +365,7 @@ func (s *Subscription) FollowsWrites() bool {
 		return false
 	}
 	st, ok := g.Machine.Shard(s.r.Shard.ID)
-	return ok && g.Coalescer.NowMs()-st.LastArrivalMs < recentMs && g.Machine.NearTail(s.r.Shard.ID, s.next)
+	return ok && g.Coalescer.NowMs()-st.LastArrivalMs < recentMs && nearTail(g, s.r.Shard.ID, s.next)
 }
 
 // Close ends the subscription.

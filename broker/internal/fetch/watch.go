@@ -199,7 +199,7 @@ func readablePlaces(g *shardgroup.Group, places []Place) (named []int) {
 	damaged := !g.Coalescer.Serving() && g.Raft.Status().Quarantined != nil
 	nowMs := g.Coalescer.ExpiryMs()
 	for i, p := range places {
-		st, ok := g.Machine.Shard(p.Shard)
+		st, ok := visibleState(g, p.Shard)
 		over := !ok || st.Phase != shardlog.Open // even a prepared shard may have records in another group
 		total := st.Total()
 		if damaged || over || total.LastPosition >= max(p.Next, 1) && total.LastArrivalMs >= st.HorizonMs(nowMs) {

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/domain/precompressed"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
 	"github.com/runnel-io/runnel/internal/lib/frames"
@@ -36,6 +37,9 @@ func (svc *Service) put(ctx context.Context, name string, once *stream.Once, rec
 		return nil, cluster.ErrStopping
 	}
 	s, err := svc.accept(ctx, name, records)
+	if err == nil && once == nil { // only its shard knows whether an idempotent batch was stored before
+		err = svc.checkRole(ctx, s)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -102,6 +106,21 @@ func (svc *Service) accept(ctx context.Context, name string, records []stream.Pu
 		return nil, err
 	}
 	return now, checkPut(records, now.Settings())
+}
+
+// checkRole rejects a whole put into a stream that a mirror has made read-only. The shards would reject each
+// record, which clients take for a reason to retry.
+func (svc *Service) checkRole(ctx context.Context, s *metadata.Stream) error {
+	if s.Settings().Mirror.State == mirror.Writable {
+		return nil
+	}
+	if err := svc.cluster.ReadBarrier(ctx); err != nil { // it may have just been promoted
+		return err
+	}
+	if now, ok := svc.meta.StreamByID(s.ID); ok && now.Settings().Mirror.State != mirror.Writable {
+		return now.Settings().Mirror.State.ReadOnly("Stream " + svc.account.Realm().Shown(s.Name))
+	}
+	return nil
 }
 
 // writable finds a stream that takes records.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/broker/internal/handover"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
@@ -124,6 +125,7 @@ func merge(sh *metadata.Shard, states map[uint32]shardlog.ShardState) *spans.His
 	include(sh.History)
 	for group, st := range states {
 		include(st.History())
+		st = shardstate.Visible(st)
 		all = append(all, spans.Span{Group: group, Last: st.LastPosition, LastMs: st.LastArrivalMs})
 	}
 	// A group that the metadata has not heard of was lost with its records.

@@ -69,11 +69,11 @@ func FutureTimestamp(ms, nowMs int64) *stream.Error {
 func ShardInfo(sh *metadata.Shard) stream.ShardInfo {
 	info := stream.ShardInfo{
 		ID: sh.ID, Range: sh.Range, Start: stream.StartingSequence(sh.CreatedSec, sh.ID.Index),
-		Parent: sh.Parent, AdjacentParent: sh.Adjacent, OpenedMs: sh.OpenedMs,
+		Parent: sh.Parent, AdjacentParent: sh.Adjacent, OpenedMs: sh.OpenedMs, OriginStart: sh.OriginStart,
 	}
 	if sh.Phase == metadata.Closed {
 		info.Closed = true
-		info.ClosedMs = sh.ClosedMs
+		info.ClosedMs, info.OriginEnd = sh.ClosedMs, sh.OriginEnd
 		info.End = stream.EndingSequence(sh.CreatedSec, sh.ClosedMs/1000, sh.ID.Index)
 	}
 	return info

@@ -57,8 +57,11 @@ type Row struct {
 	Last runindex.SegmentID // holds its last block; zero if it never had one
 }
 
-// movedVersion is the version of the row of a shard that has moved.
-const movedVersion = 2
+// A row's version is staterows.Version plus these, for each optional part that it has.
+const (
+	hasMove   = 1
+	hasMirror = 2
+)
 
 // Encode returns the value of the row.
 func (s Row) Encode() []byte {
@@ -68,8 +71,12 @@ func (s Row) Encode() []byte {
 	dst = varint.Append(dst, uint64(s.LastArrivalMs), s.Records, s.Bytes)
 	dst = varint.Append(append(dst, s.Last.Class), s.Last.Segment)
 	if m := s.Move; m != nil {
-		dst[0] = movedVersion
+		dst[0] += hasMove
 		dst = varint.Append(m.History.Append(dst), m.OtherRecords, m.OtherBytes, uint64(m.AdoptedAt), uint64(m.ForgottenMs))
+	}
+	if s.Mirror != nil {
+		dst[0] += hasMirror
+		dst = putMirror(dst, s.Mirror)
 	}
 	return dst
 }
@@ -78,7 +85,8 @@ func (s Row) Encode() []byte {
 func DecodeRow(b []byte) (s Row, err error) {
 	r := staterows.NewReader(b)
 	version := r.Byte()
-	if version != staterows.Version && version != movedVersion {
+	parts := version - staterows.Version
+	if parts > hasMove|hasMirror {
 		return s, fmt.Errorf("shard row: version %d is unknown", version)
 	}
 	s.Phase, s.ShardSpec = Phase(r.Byte()), ReadSpec(r)
@@ -86,8 +94,11 @@ func DecodeRow(b []byte) (s Row, err error) {
 	s.FirstPosition, s.LastPosition, s.EndPosition = r.Position(), r.Position(), r.Position()
 	s.LastArrivalMs, s.Records, s.Bytes = r.Int64(), r.Uint64(), r.Uint64()
 	s.Last = runindex.SegmentID{Class: r.Byte(), Segment: r.Uint64()}
-	if version == movedVersion {
+	if parts&hasMove != 0 {
 		s.Move = &Move{History: spans.Read(&r.Reader), OtherRecords: r.Uint64(), OtherBytes: r.Uint64(), AdoptedAt: r.Position(), ForgottenMs: int64(r.Uint64())}
+	}
+	if parts&hasMirror != 0 {
+		s.Mirror = readMirror(r)
 	}
 	r.Require(s.Phase >= Prepared && s.Phase <= Deleting || s.Phase == Moved && s.Move != nil)
 	return s, r.End("shard row")

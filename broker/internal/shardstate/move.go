@@ -30,9 +30,9 @@ func (s ShardLife) History() *spans.History {
 	return s.Move.History
 }
 
-// Total returns the tally of the shard in all groups, as far as this group knows.
+// Total returns the tally of the shard in all groups, as far as this group knows, and as readers see it.
 func (s ShardState) Total() ShardTally {
-	t := s.ShardTally
+	t := Visible(s).ShardTally
 	if m := s.Move; m != nil {
 		t.LastPosition, t.LastArrivalMs = max(t.LastPosition, m.History.Last()), max(t.LastArrivalMs, m.History.LastMs())
 		t.Records += m.OtherRecords

@@ -101,7 +101,8 @@ type ShardLife struct {
 	FirstPosition stream.Position `json:"FirstPosition"` // of its first record ever, 0 if it never had one
 	EndPosition   stream.Position `json:"EndPosition"`   // of its last record in any group, when it was closed
 
-	Move *Move `json:"Move,omitempty"` // nil unless it has left or entered this group
+	Move   *Move   `json:"Move,omitempty"` // nil unless it has left or entered this group
+	Mirror *Mirror `json:"Mirror,omitempty"`
 }
 
 // ShardTally is what each block changes of a shard. It covers only the records in this group.

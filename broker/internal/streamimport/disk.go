@@ -17,8 +17,8 @@ const (
 	diskCheckTimeout  = 250 * time.Millisecond
 )
 
-// checkDisks fails if a replica of a group is short of space. It ignores those that do not respond.
-func (svc *Service) checkDisks(ctx context.Context, group uint32) error {
+// CheckDisks fails if a replica of a group is short of space. It ignores those that do not respond.
+func (svc *Service) CheckDisks(ctx context.Context, group uint32) error {
 	if at, ok := svc.hadRoom.Load(group); ok && time.Since(at.(time.Time)) < diskCheckInterval {
 		return nil
 	}

@@ -41,7 +41,7 @@ type Service struct {
 	cluster *cluster.Cluster
 	meta    *metadata.Machine
 	memory  *semaphore.Weighted // expanded bytes of the writes in progress on this node
-	hadRoom sync.Map            // by group, the time.Time at which its replicas last passed checkDisks
+	hadRoom sync.Map            // by group, the time.Time at which its replicas last passed CheckDisks
 }
 
 var (

@@ -91,7 +91,7 @@ func (svc *Service) handleWrite(ctx context.Context, c groupWrite) (none cluster
 	if err != nil {
 		return none, err
 	}
-	if err := svc.checkDisks(ctx, c.Group); err != nil {
+	if err := svc.CheckDisks(ctx, c.Group); err != nil {
 		return none, err
 	}
 	if err := svc.memory.Acquire(ctx, bytes); err != nil {

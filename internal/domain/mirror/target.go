@@ -7,7 +7,7 @@ import (
 )
 
 // Streams is what the broker does for mirrors. Every method works on any node, and may be repeated after
-// any delay. A stream that has been deleted is CodeNotFound, and CodeUnavailable asks for a retry.
+// any delay. A stream that has been deleted is CodeNotFound, and CodeUnavailable and CodeOverloaded ask for a retry.
 type Streams interface {
 	// Create creates a copy and waits until it is ACTIVE, or finds the one that the same mirror has created
 	// of the same source. It fails with CodeInUse if any other stream has the name.

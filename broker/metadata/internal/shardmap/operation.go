@@ -47,6 +47,8 @@ const (
 	OpUnseal
 	// OpMove moves the shards that have a MovingTo. Like OpRescale, it leaves the stream ACTIVE.
 	OpMove
+	// OpRole tells the open shards who may write to them. The stream stays ACTIVE, and First is the role's epoch.
+	OpRole
 )
 
 // Step is how far an operation is. It is what a reconciler that starts afresh

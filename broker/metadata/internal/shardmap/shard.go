@@ -48,6 +48,10 @@ type Shard struct {
 
 	History  *spans.History // nil unless it has moved
 	MovingTo uint32         // the target of a move in progress, or 0
+
+	// OriginStart and OriginEnd are the bounds of a shard that a mirror has copied with foreign numbers.
+	OriginStart string `json:",omitempty"`
+	OriginEnd   string `json:",omitempty"`
 }
 
 // GroupAt returns the group in which a read from a position begins.

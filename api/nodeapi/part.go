@@ -1,0 +1,28 @@
+package nodeapi
+
+import (
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// partHeader is the JSON that precedes the blocks of a read.
+type partHeader struct {
+	broker.Part
+	// Origins has those of each block that has any, by its index.
+	Origins map[int][]stream.Origin `json:"Origins,omitempty"`
+}
+
+func headerOf(p broker.Part) partHeader {
+	h := partHeader{Part: p}
+	h.Blocks = nil
+	for i, b := range p.Blocks {
+		if len(b.Origins) == 0 {
+			continue
+		}
+		if h.Origins == nil {
+			h.Origins = map[int][]stream.Origin{}
+		}
+		h.Origins[i] = b.Origins
+	}
+	return h
+}

@@ -1,0 +1,147 @@
+package streamcopy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/runnel-io/runnel/broker/internal/control"
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Describe implements mirror.Streams.
+func (svc *Service) Describe(ctx context.Context, name string) (mirror.Local, error) {
+	if err := svc.cluster.ReadBarrier(ctx); err != nil {
+		return mirror.Local{}, err
+	}
+	s, ok := svc.meta.Stream(name)
+	if !ok || s.Status == metadata.Deleting {
+		return mirror.Local{}, svc.deps.Groups.Account().NoStream(name)
+	}
+	if s.Status == metadata.Creating {
+		return mirror.Local{}, stream.Errorf(stream.CodeUnavailable, "stream %s is still being created", name)
+	}
+	set := s.Settings()
+	d := mirror.Stream{
+		Name: name, Identity: fmt.Sprintf("%x/%d", svc.meta.Cluster(), s.ID), CreatedMs: s.CreatedMs, RetentionHours: s.RetentionHours,
+		OnDemand: set.Mode == metadata.OnDemand, MaxRecordKiB: set.MaxRecordKiB, WarmMiBps: set.WarmMiBps, ScatterKeys: set.ScatterKeys,
+		Compression: set.Compression, Monitored: control.MetricNames(set.Metrics), Policy: set.Policy, KeyID: set.KeyID, Tags: map[string]string{},
+	}
+	for _, tag := range set.Tags {
+		d.Tags[tag.Key] = tag.Value
+	}
+	for _, consumer := range s.Consumers(svc.cluster.MetadataTimeMs()) {
+		d.Consumers = append(d.Consumers, consumer.Name)
+	}
+	for _, sh := range svc.readable(s) {
+		d.Shards = append(d.Shards, mirror.Shard{
+			Index: sh.ID.Index, Range: sh.Range, Parent: sh.Parent, Adjacent: sh.Adjacent, Closed: sh.Phase == metadata.Closed,
+			OpenedMs: sh.OpenedMs, CreatedSec: sh.CreatedSec, StartNumber: sh.OriginStart, EndNumber: sh.OriginEnd,
+		})
+	}
+	return mirror.Local{Stream: d, ID: s.ID, Role: set.Mirror}, nil
+}
+
+// readable returns the shards that have been opened and have not expired.
+func (svc *Service) readable(s *metadata.Stream) []*metadata.Shard {
+	horizonMs := s.HorizonMs(svc.cluster.NowMs())
+	return slices.DeleteFunc(slices.Clone(s.Shards()), func(sh *metadata.Shard) bool {
+		return sh.Phase == metadata.Planned || sh.Phase == metadata.Closed && sh.ClosedMs < horizonMs
+	})
+}
+
+// Progress implements mirror.Streams.
+func (svc *Service) Progress(ctx context.Context, id stream.StreamID, indexes ...uint32) ([]mirror.Progress, error) {
+	s, err := svc.current(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	var shards []*metadata.Shard
+	for _, index := range indexes {
+		ref, err := svc.deps.Groups.ShardOf(s, index)
+		if err != nil {
+			return nil, err
+		}
+		shards = append(shards, ref.Shard)
+	}
+	if len(indexes) == 0 {
+		shards = svc.readable(s)
+	}
+	all, err := svc.progress(ctx, shards)
+	return slices.SortedFunc(maps.Values(all), func(a, b mirror.Progress) int { return cmp.Compare(a.Shard, b.Shard) }), err
+}
+
+type progressCall struct {
+	Group  uint32           `json:"Group"`
+	Shards []stream.ShardID `json:"Shards"`
+	Heads  bool             `json:"Heads"` // fail unless the group is the head of all the shards
+}
+
+// progress returns the state of shards by index. A shard that has moved keeps its copied records, and the
+// place of the last one, in a former group.
+func (svc *Service) progress(ctx context.Context, shards []*metadata.Shard) (map[uint32]mirror.Progress, error) {
+	heads, former := map[uint32][]stream.ShardID{}, map[uint32][]stream.ShardID{}
+	for _, sh := range shards {
+		heads[sh.Group] = append(heads[sh.Group], sh.ID)
+		if s, ok := svc.meta.StreamByID(sh.ID.Stream); ok && s.Settings().Mirror.Copied() && sh.History != nil {
+			for _, group := range sh.History.Former {
+				former[group] = append(former[group], sh.ID)
+			}
+		}
+	}
+	all := make(map[uint32]mirror.Progress, len(shards))
+	if err := svc.askGroups(ctx, heads, true, func(p mirror.Progress) { all[p.Shard] = p }); err != nil {
+		return nil, err
+	}
+	return all, svc.askGroups(ctx, former, false, func(p mirror.Progress) {
+		if head := all[p.Shard]; p.Copied.Position != 0 {
+			head.Copied = p.Copied
+			all[p.Shard] = head
+		}
+	})
+}
+
+func (svc *Service) askGroups(ctx context.Context, byGroup map[uint32][]stream.ShardID, heads bool, each func(mirror.Progress)) error {
+	for group, shards := range byGroup {
+		for part := range slices.Chunk(shards, shardgroup.ShardsPerEntry) {
+			found, err := cluster.AtLeader(ctx, svc.cluster, group, callProgress, progressCall{group, part, heads})
+			if err != nil {
+				return err
+			}
+			for _, p := range found {
+				each(p)
+			}
+		}
+	}
+	return nil
+}
+
+func (svc *Service) handleProgress(ctx context.Context, c progressCall) (all []mirror.Progress, err error) {
+	g := svc.deps.Groups.Get(c.Group)
+	if g == nil || !g.Coalescer.Serving() {
+		return nil, cluster.ErrNoLeader
+	}
+	if err := cluster.VerifyLeader(ctx, g.Raft); err != nil {
+		return nil, err
+	}
+	for _, id := range c.Shards {
+		st, ok := g.Machine.Shard(id)
+		if c.Heads && (!ok || st.Phase == shardlog.Moved) {
+			return nil, shardlog.Moving(id)
+		}
+		total := st.Total()
+		p := mirror.Progress{Shard: id.Index, Copied: st.Mirror.Get().Last, Records: total.Records, Closed: st.Phase == shardlog.Closed}
+		if p.Last = p.Copied; total.LastPosition > p.Last.Position {
+			p.Last = mirror.Place{Position: total.LastPosition, ArrivedMs: total.LastArrivalMs}
+		}
+		all = append(all, p)
+	}
+	return all, nil
+}
