@@ -17,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/functioncmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/keycmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/mirrorcmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/nodecmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/querycmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/queuecmd"
@@ -62,7 +63,7 @@ file.`,
 		queuecmd.New(std), deliverycmd.New(std), schemacmd.New(std), tablecmd.New(std), bucketcmd.New(std),
 		sqlcmd.SQL(std), sqlcmd.App(std), querycmd.Query(std), querycmd.Chart(std), functioncmd.New(std),
 		keycmd.New(std), clustercmd.New(std), backupcmd.New(std, buildVersion()), top.Command(std), benchcmd.New(std),
-		stackcmd.New(std), envcmd.New(std), newVersion(std), newMan(),
+		mirrorcmd.New(std), stackcmd.New(std), envcmd.New(std), newVersion(std), newMan(),
 	)
 	checkArgs(root)
 	addVersionFlag(root)

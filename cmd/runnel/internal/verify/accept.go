@@ -1,11 +1,8 @@
 package verify
 
 import (
-	"bufio"
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -27,7 +24,7 @@ func (c Command) AcceptLoss(ctx context.Context, name string, confirmed bool) er
 	}
 	printRanges(c.Err, lostHeading, lost, more)
 	if !confirmed {
-		if err := c.confirm(ctx, name); err != nil {
+		if err := cli.Confirm(ctx, c.In, c.Err, "Readers and backups will skip the lost records. This cannot be undone.", name); err != nil {
 			return err
 		}
 	}
@@ -52,27 +49,6 @@ func (c Command) known(ctx context.Context, name string) (reports, error) {
 		return nil, &cli.Failure{Code: cli.ExitNotFound, Err: err, Hint: `Write the name as "runnel cluster status" prints it in the alarm.`}
 	}
 	return reportsOf(resp.GetReports()), err
-}
-
-func (c Command) confirm(ctx context.Context, name string) error {
-	if !cli.Terminal(c.In) {
-		return cli.Usage("cannot ask for confirmation: standard input is not a terminal; add --yes")
-	}
-	fmt.Fprintf(c.Err, "Readers and backups will skip the lost records. This cannot be undone.\nType %s to continue: ", name)
-	answer := make(chan string, 1)
-	go func() { // Ctrl-C does not interrupt the read
-		line, _ := bufio.NewReader(c.In).ReadString('\n')
-		answer <- strings.TrimSpace(line)
-	}()
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case line := <-answer:
-		if line != name {
-			return errors.New("not confirmed; nothing was changed")
-		}
-		return nil
-	}
 }
 
 // conclude prints the result, and returns an error if the nodes still report losses of the stream.
