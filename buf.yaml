@@ -8,6 +8,7 @@ lint:
     # proto/runnel is what users see; what nodes say to each other lies beside it.
     PACKAGE_DIRECTORY_MATCH:
       - proto/node
+      - proto/mirror
     # What the Raft streams carry is no request and no response.
     RPC_REQUEST_STANDARD_NAME:
       - proto/node/v1/raft.proto
