@@ -27,7 +27,6 @@ type IdentifyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty for the default region.
 	Region        string `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
-	WithUpstreams bool   `protobuf:"varint,2,opt,name=with_upstreams,json=withUpstreams,proto3" json:"with_upstreams,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -69,13 +68,6 @@ func (x *IdentifyRequest) GetRegion() string {
 	return ""
 }
 
-func (x *IdentifyRequest) GetWithUpstreams() bool {
-	if x != nil {
-		return x.WithUpstreams
-	}
-	return false
-}
-
 type IdentifyResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Cluster string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
@@ -87,9 +79,7 @@ type IdentifyResponse struct {
 	// What precedes a plain name of that account and region in a full name.
 	Prefix string `protobuf:"bytes,5,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// Calls must be signed.
-	Strict bool `protobuf:"varint,6,opt,name=strict,proto3" json:"strict,omitempty"`
-	// What the cluster's own mirrors copy from.
-	Upstreams     []string `protobuf:"bytes,7,rep,name=upstreams,proto3" json:"upstreams,omitempty"`
+	Strict        bool `protobuf:"varint,6,opt,name=strict,proto3" json:"strict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -164,13 +154,6 @@ func (x *IdentifyResponse) GetStrict() bool {
 		return x.Strict
 	}
 	return false
-}
-
-func (x *IdentifyResponse) GetUpstreams() []string {
-	if x != nil {
-		return x.Upstreams
-	}
-	return nil
 }
 
 type ListStreamsRequest struct {
@@ -1290,18 +1273,16 @@ var File_mirror_v1_source_proto protoreflect.FileDescriptor
 
 const file_mirror_v1_source_proto_rawDesc = "" +
 	"\n" +
-	"\x16mirror/v1/source.proto\x12\x10runnel.mirror.v1\"P\n" +
+	"\x16mirror/v1/source.proto\x12\x10runnel.mirror.v1\")\n" +
 	"\x0fIdentifyRequest\x12\x16\n" +
-	"\x06region\x18\x01 \x01(\tR\x06region\x12%\n" +
-	"\x0ewith_upstreams\x18\x02 \x01(\bR\rwithUpstreams\"\xc2\x01\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\"\xa4\x01\n" +
 	"\x10IdentifyResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
 	"\x05nodes\x18\x02 \x03(\tR\x05nodes\x12\x18\n" +
 	"\aaccount\x18\x03 \x01(\tR\aaccount\x12\x16\n" +
 	"\x06region\x18\x04 \x01(\tR\x06region\x12\x16\n" +
 	"\x06prefix\x18\x05 \x01(\tR\x06prefix\x12\x16\n" +
-	"\x06strict\x18\x06 \x01(\bR\x06strict\x12\x1c\n" +
-	"\tupstreams\x18\a \x03(\tR\tupstreams\",\n" +
+	"\x06strict\x18\x06 \x01(\bR\x06strict\",\n" +
 	"\x12ListStreamsRequest\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\"+\n" +
 	"\x13ListStreamsResponse\x12\x14\n" +

@@ -41,6 +41,7 @@ type reader struct {
 	budget mirror.Budget
 	// oldestMs is the arrival time before which records had expired when the mirror was created.
 	oldestMs int64
+	allGaps  bool
 
 	last          mirror.Place
 	next          stream.Position
@@ -66,6 +67,13 @@ type reader struct {
 // Open implements mirror.Source. The reader pipelines only if budget has TryAcquire, as memory.Share does.
 func (s *Source) Open(of mirror.Stream, shard uint32, after mirror.Place, budget mirror.Budget) mirror.Reader {
 	return s.open(of, shard, after, budget)
+}
+
+// OpenForComparison is Open for a reader that also reports what had expired before the mirror was created.
+func (s *Source) OpenForComparison(of mirror.Stream, shard uint32, after mirror.Place, budget mirror.Budget) mirror.Reader {
+	r := s.open(of, shard, after, budget)
+	r.allGaps = true
+	return r
 }
 
 func (s *Source) open(of mirror.Stream, shard uint32, after mirror.Place, budget mirror.Budget) *reader {
@@ -272,7 +280,7 @@ func (r *reader) gap(expired *mirrorv1.Expired, records []mirror.Record) *mirror
 	if len(records) > 0 {
 		gap.Before = placeOf(records[0])
 	}
-	if r.next > 1 {
+	if r.next > 1 || r.allGaps {
 		return gap
 	}
 	// This is the first read of the shard, which may have had expired records from the start.

@@ -34,8 +34,6 @@ type Standby interface {
 // ServerConfig is what the server needs besides the node's environment.
 type ServerConfig struct {
 	Standby Standby
-	// Upstreams, which may be nil, lists what this cluster's mirrors copy from.
-	Upstreams func(context.Context) ([]string, error)
 	// GRPCAddr, which may be nil, returns the address on which this node listens for gRPC.
 	GRPCAddr func() string
 }
@@ -139,10 +137,7 @@ func (s *server) Identify(ctx context.Context, req *mirrorv1.IdentifyRequest) (*
 			resp.Nodes = append(resp.Nodes, n.GRPC)
 		}
 	}
-	if req.GetWithUpstreams() && s.cfg.Upstreams != nil {
-		resp.Upstreams, err = s.cfg.Upstreams(ctx)
-	}
-	return resp, err
+	return resp, nil
 }
 
 // ListStreams reads the metadata itself, because Broker.ListStreams would charge the account's rate limit.

@@ -149,9 +149,9 @@ func (c *cursor) read(ctx context.Context, credit int, withCount bool) (*mirrorv
 
 func (c *cursor) readPart(ctx context.Context, at broker.Place, unreadSinceMs int64, maxBytes int) (broker.Part, error) {
 	part, err := c.broker.ReadStored(ctx, at, unreadSinceMs, maxBytes)
-	switch {
+	switch createdSec := c.first.GetStart().GetCreatedSec(); {
 	case err != nil:
-	case part.Shard.Start.CreatedSec != c.first.GetStart().GetCreatedSec():
+	case createdSec != 0 && createdSec != part.Shard.Start.CreatedSec:
 		err = c.diverged("is not the shard that was copied")
 	case part.Stale && len(part.Blocks) == 0:
 		err = stream.Errorf(stream.CodeUnavailable, "%s of stream %s has no leader", stream.ShardName(at.Shard.Index), c.first.GetStream())

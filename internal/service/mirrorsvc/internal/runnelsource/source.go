@@ -54,8 +54,7 @@ type Target struct {
 // Info is what a source says about itself.
 type Info struct {
 	Target
-	Realm     stream.Realm
-	Upstreams []string
+	Realm stream.Realm
 }
 
 // Source implements mirror.Source. Besides the errors of that interface, it returns CodeAccessDenied, and
@@ -105,7 +104,7 @@ func invoke[Req, Resp any](ctx context.Context, s *Source, timeout time.Duration
 
 // Identify asks the source about itself.
 func (s *Source) Identify(ctx context.Context) (Info, error) {
-	resp, err := invoke(ctx, s, callTimeout, rpc.Identify, &mirrorv1.IdentifyRequest{Region: s.region, WithUpstreams: true})
+	resp, err := invoke(ctx, s, callTimeout, rpc.Identify, &mirrorv1.IdentifyRequest{Region: s.region})
 	if err != nil {
 		return Info{}, err
 	}
@@ -114,7 +113,7 @@ func (s *Source) Identify(ctx context.Context) (Info, error) {
 	if stream.CheckFullName(t.Prefix+"s") != nil {
 		return Info{}, stream.Errorf(stream.CodeUnavailable, "the source sent the invalid prefix %.64q", t.Prefix)
 	}
-	return Info{t, stream.Realm{Account: resp.GetAccount(), Region: resp.GetRegion()}, resp.GetUpstreams()}, nil
+	return Info{t, stream.Realm{Account: resp.GetAccount(), Region: resp.GetRegion()}}, nil
 }
 
 // Streams implements mirror.Source.
