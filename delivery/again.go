@@ -48,7 +48,7 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 		return Again{}, err
 	}
 	b := destination.Batch{Shard: "set aside", Records: failures.Records(ctx, object)}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d again %s", s.ID, object))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d again %s", s.originalID(), object))
 	b.ID = [16]byte(sum[:16])
 	out := Again{Object: object}
 	for r, err := range b.Records { // all of it can be read, or nothing is sent

@@ -235,6 +235,14 @@ func (e *Engine) Status() []Status {
 // group is the consumer group of a delivery stream.
 func (s *Stream) group() string { return stream.DeliveryGroup(s.Name, s.ID) }
 
+// originalID returns the ID from which those of batches derive. It is the same for a delivery stream and its standbys.
+func (s *Stream) originalID() uint64 {
+	if m := s.Definition.Mirror; m != nil {
+		return m.ID
+	}
+	return s.ID
+}
+
 // forgot tells whether a version is older than all that are kept, or can not be read.
 func (s *Stream) forgot(version int) bool {
 	i := s.Version - 1 - version

@@ -9,7 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/delivery/internal/intent"
+	"github.com/runnel-io/runnel/internal/domain/intent"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/domain/tracing"
 	"github.com/runnel-io/runnel/internal/lib/retry"
@@ -215,7 +215,7 @@ func (w *worker) send(ctx context.Context, b *gathered, i *intent.Batch) (failed
 	a := &attempt{
 		route: route, progress: &w.progress, resumed: w.resumed, expanded: int64(i.Bytes) - b.bytes,
 		batch: destination.Batch{
-			ID: intent.BatchID(s.ID, w.lease.Shard, i.First, i.Last), Shard: w.lease.Shard, Arrived: time.UnixMilli(b.records[0].ArrivedMs), Bytes: b.bytes,
+			ID: intent.BatchID(s.originalID(), w.lease.Shard, i.First, i.Last), Shard: w.lease.Shard, Arrived: time.UnixMilli(b.records[0].ArrivedMs), Bytes: b.bytes,
 			Records: opened(b.records, s.Packed),
 		},
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/tracing"
 	"github.com/runnel-io/runnel/internal/domain/unkept"
 	"github.com/runnel-io/runnel/internal/service/awscall"
+	"github.com/runnel-io/runnel/internal/service/mirrored"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -64,6 +65,9 @@ type Env struct {
 	Unkept *unkept.Registry
 	// Messaging reaches the SQS and SNS endpoints that the operator has named.
 	Messaging *messaging.Client
+
+	// Mirrored has the kinds of resources that a mirror keeps standbys of.
+	Mirrored mirrored.Registry
 
 	// Memory has the shares of the node's heap. It is nil in tests without a node.
 	Memory *memory.Plan

@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/objectname"
 	"github.com/runnel-io/runnel/delivery/pack"
 	"github.com/runnel-io/runnel/delivery/processing"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/domain/principal"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -46,6 +47,8 @@ type Definition struct {
 
 	// Roles are the named roles that existed, by ARN. A part whose role is not here has the node's rights.
 	Roles map[string]principal.Principal `json:"roles,omitempty"`
+	// Mirror is set if a mirror has created the delivery stream.
+	Mirror *mirror.Delivery `json:"mirror,omitempty"`
 }
 
 // Processing is what happens to records before they are delivered.

@@ -115,6 +115,9 @@ func (p *Places) Open(s *delivery.Stream, version int, d *definition.Definition)
 	if err := d.Whole(); err != nil {
 		return nil, err
 	}
+	if d.Mirror != nil {
+		version = d.Mirror.Version
+	}
 	r := &delivery.Route{}
 	if err := p.destination(r, s, version, d); err != nil {
 		return nil, err

@@ -49,6 +49,7 @@ func (s *Service) conditions() (all []health.Condition) {
 		switch reason := s.PauseReason(d.ID); {
 		case causes[d.ID] == paused.ByRestore:
 			all = append(all, what.Condition())
+		case s.runsElsewhere(d.ID):
 		case causes[d.ID] == paused.ByRequest:
 			stalled("was paused by a user", fmt.Sprintf(`run "runnel delivery resume %s" before its records expire`, d.Name))
 		case reason != "":

@@ -22,6 +22,9 @@ type decodedPauses struct {
 // PauseReason returns why the delivery stream with that ID must not deliver from this node, and
 // how to resume it. It returns "" if the delivery stream may run. It does not block.
 func (s *Service) PauseReason(id uint64) string {
+	if reason, _ := s.holds.Reason(s.broker, id); reason != "" {
+		return reason
+	}
 	if s.BucketsUnshared() {
 		return "the cluster has several nodes, and this one would write objects to its own data directory; " +
 			"restart all nodes with --delivery-to set to a shared directory, s3://, gs:// or azblob://"

@@ -44,6 +44,7 @@ func (s *Service) Prepare(ctx context.Context, caller *auth.Caller, name string,
 		}
 		change.WasNamed = s.needsOf(name, old).roles()
 		change.WasBound = old.Roles
+		s.keepOrigin(stored.Source, old, d)
 	case stream.CodeOf(err) != stream.CodeNotFound:
 		return err
 	}

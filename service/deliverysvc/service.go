@@ -32,6 +32,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/service/roster"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/deliverysvc/internal/mirroring"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -83,6 +84,7 @@ type Service struct {
 
 	resolver    FunctionResolver // may be nil
 	pauses      atomic.Pointer[decodedPauses]
+	holds       mirroring.Holds
 	bucketUsers atomic.Pointer[bucketUsers]
 }
 
@@ -96,6 +98,7 @@ func New(env *service.Env, cfg Config, c *catalog.Catalog) *Service {
 // Register implements service.Service.
 func (s *Service) Register(r *service.Registry) error {
 	s.addFlows()
+	s.registerStandbys()
 	home, puts := s.env.Home, newPutMetrics(r.Metrics(), s.exists)
 	count := func(u firehose.Usage) {
 		puts.count(u)
@@ -130,7 +133,7 @@ func (s *Service) Register(r *service.Registry) error {
 		Incarnation: s.broker.Incarnation, Memory: s.cfg.Memory, Plan: s.env.Memory, Trace: s.env.Trace, Logger: s.log, Observe: s.OnEvent,
 		ReadBarrier: s.broker.Cluster().ReadBarrier, Logs: s.env.Logs, Home: home, Roster: nodes,
 	})
-	registerEngineMetrics(r.Metrics(), s.engine.Status, s.broker.GroupLags)
+	registerEngineMetrics(r.Metrics(), s.statusForMetrics, s.broker.GroupLags)
 	return nil
 }
 

@@ -59,6 +59,8 @@ func runningStream(d *broker.Delivery, log *slog.Logger) (s delivery.Stream, err
 		}
 		s.Earlier = append(s.Earlier, earlier)
 	}
-	s.Definition, err = definition.Decode(d.Definition)
+	if s.Definition, err = definition.Decode(d.Definition); err == nil && s.Definition.Mirror != nil {
+		s.Start = client.AtTime(time.UnixMilli(s.Definition.Mirror.StartMs))
+	}
 	return s, err
 }

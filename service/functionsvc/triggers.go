@@ -43,7 +43,7 @@ func (t *triggers) countEnabled(ctx context.Context) (count int, err error) {
 	}
 	all, err := t.functions.mappings.All(ctx)
 	for _, m := range all {
-		if m.Enabled && !m.Deleted {
+		if m.Enabled && !m.Deleted && t.functions.mappings.Hold(m) == "" {
 			count++
 		}
 	}

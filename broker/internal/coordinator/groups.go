@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/reread"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -106,6 +107,7 @@ type groupCall struct {
 	To     stream.From            `json:"To"`
 	Shards []uint32               `json:"Shards"`
 	Force  bool                   `json:"Force"`
+	Import []mirror.Checkpoint    `json:"Import,omitzero"`
 }
 
 // atCoordinator runs a call on a consumer group's coordinator. All such calls are idempotent, so an

@@ -31,6 +31,7 @@ var (
 	callGroup       = cluster.Call[groupCall, ConsumerGroupState]{Name: "consumers.describe", Idempotent: true}
 	callReset       = cluster.Call[groupCall, cluster.Empty]{Name: "consumers.reset", Idempotent: true}
 	callDeleteGroup = cluster.Call[groupCall, cluster.Empty]{Name: "consumers.delete", Idempotent: true}
+	callImport      = cluster.Call[groupCall, cluster.Empty]{Name: "consumers.import", Idempotent: true}
 	callProgress    = cluster.Call[progressCall, []progress]{Name: "consumers.progress", Idempotent: true}
 	callLag         = cluster.Call[lagCall, []lag]{Name: "consumers.lag", Idempotent: true}
 	callMoveGroups  = cluster.Call[moveCall, []shardlog.CheckpointAnswer]{Name: "consumers.move", Idempotent: true}
@@ -48,5 +49,6 @@ func New(groups *shardgroup.Service, reads *fetch.Service) *Service {
 	cluster.Handle(c, callProgress, svc.handleProgress)
 	cluster.Handle(c, callMoveGroups, svc.handleMove)
 	cluster.Handle(c, callLag, svc.handleLag)
+	cluster.Handle(c, callImport, svc.handleImport)
 	return svc
 }

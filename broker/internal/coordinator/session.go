@@ -239,9 +239,11 @@ func (t *session) refresh(ctx context.Context) error {
 }
 
 // indexes returns all shards that accept or have accepted records.
-func (t *session) indexes() []uint32 {
+func (t *session) indexes() []uint32 { return shardIndexes(t.s) }
+
+func shardIndexes(s *metadata.Stream) []uint32 {
 	var out []uint32
-	for _, sh := range t.s.Shards() {
+	for _, sh := range s.Shards() {
 		if sh.Phase != metadata.Planned {
 			out = append(out, sh.ID.Index)
 		}

@@ -70,7 +70,7 @@ func (w *Watcher) Run(ctx context.Context) {
 }
 
 func (w *Watcher) check(ctx context.Context, m *Mapping) (c health.Condition, stalled bool) {
-	if m.Deleted || m.restored || !w.Chosen(m) {
+	if m.Deleted || m.restored || w.Registry.Hold(m) != "" || !w.Chosen(m) {
 		return c, false
 	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.QueryTimeout)

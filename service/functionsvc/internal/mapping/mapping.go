@@ -83,6 +83,8 @@ type Mapping struct {
 	Cluster string `json:"cluster"`
 	// Deleted hides a mapping whose consumer group has yet to be deleted.
 	Deleted bool `json:"deleted,omitempty"`
+	// Mirrored is set if a mirror has created the mapping. It then waits until its stream is promoted.
+	Mirrored bool `json:"mirrored,omitempty"`
 
 	// restored is set if the mapping is disabled only because it was enabled in another cluster.
 	restored bool

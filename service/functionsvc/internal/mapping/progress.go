@@ -123,6 +123,9 @@ func (r *Registry) Progress(ctx context.Context, m *Mapping) (Progress, error) {
 	if m.Cluster != r.clusterID() {
 		p.LastResult, p.LastResultMs = ResultProblem+"The mapping was restored from a backup. Enable it to continue from its checkpoints.", 0
 	}
+	if reason := r.Hold(m); reason != "" {
+		p.LastResult, p.LastResultMs = "The mapping is paused: "+reason+".", 0
+	}
 	return p, nil
 }
 

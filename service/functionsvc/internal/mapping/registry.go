@@ -61,6 +61,7 @@ func New(cfg Config) *Registry {
 	def.Check = r.check
 	r.rows = resource.New(cfg.Env, def)
 	cfg.Env.Unkept.AddLister(r.unkeptCases)
+	cfg.Env.Mirrored.Add("trigger", standbys{r})
 	return r
 }
 

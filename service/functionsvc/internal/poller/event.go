@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/stream"
@@ -86,7 +86,11 @@ func (e encoder) metadata(stamp stream.Stamp, r stream.Record) []byte {
 
 func appendStamp(b []byte, stamp stream.Stamp, quotedKey []byte) (_, sequence []byte) {
 	start := len(b) + len(sequencePrefix)
-	b = stamp.Sequence.AppendTo(append(b, sequencePrefix...))
+	if b = append(b, sequencePrefix...); stamp.Origin != nil { // as the Kinesis API shows the record
+		b, stamp.ArrivedMs = append(b, stamp.Origin.Number...), stamp.Origin.ArrivedMs
+	} else {
+		b = stamp.Sequence.AppendTo(b)
+	}
 	sequence = b[start:]
 	b = append(append(b, `","kinesisSchemaVersion":"1.0","partitionKey":`...), quotedKey...)
 	return fmt.Appendf(b, `,"approximateArrivalTimestamp":%d.%03d`, stamp.ArrivedMs/1000, stamp.ArrivedMs%1000), sequence
@@ -115,8 +119,7 @@ func firstFailure(response []byte, batch []record) (int, error) {
 	for items.More() {
 		var item struct{ ItemIdentifier string }
 		err := items.Decode(&item)
-		// The sequence numbers of a shard have one length, so they sort as text.
-		i, found := slices.BinarySearchFunc(batch, item.ItemIdentifier, func(r record, id string) int { return strings.Compare(r.sequence(), id) })
+		i, found := slices.BinarySearchFunc(batch, item.ItemIdentifier, func(r record, id string) int { return mirror.CompareNumbers(r.sequence(), id) })
 		if err != nil || !found {
 			return 0, errors.New("an itemIdentifier is missing, or is not the sequence number of a record in the batch")
 		}

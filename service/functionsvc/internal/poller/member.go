@@ -49,6 +49,7 @@ type member struct {
 	group            groupmember.Member[broker.HeldLease, *shard]
 	progressed       wake.Signal
 	runnable, joined bool
+	confirmed        bool // def has been compared with the stored definition
 
 	saving     chan struct{} // a lock that keeps checkpoints in order
 	lastWarned sync.Map      // Unix seconds by message
@@ -104,7 +105,7 @@ func (m *member) run(node, current context.Context) {
 // step sends a heartbeat, or leaves the group if this node has no work in it.
 func (m *member) step(ctx, current context.Context) (next time.Duration, finished bool, err error) {
 	active := m.active(current)
-	defer func() { m.roster.SetDeclined(m.def.Group(), m.hasStream() && (!active || err != nil)) }()
+	defer func() { m.roster.SetDeclined(m.def.Group(), m.mayRead() && (!active || err != nil)) }()
 	if !active {
 		m.drain(updateGrace)
 	}
@@ -119,15 +120,24 @@ func (m *member) step(ctx, current context.Context) (next time.Duration, finishe
 	return next, false, err
 }
 
-func (m *member) hasStream() bool { return m.env.Broker.Incarnation(m.def.Stream) == m.def.StreamID }
+// mayRead reports whether the mapping's stream exists, and no mirror holds the mapping.
+func (m *member) mayRead() bool {
+	return m.env.Broker.Incarnation(m.def.Stream) == m.def.StreamID && m.mappings.Hold(m.def) == ""
+}
 
 // active reports whether this node should take shards.
 func (m *member) active(current context.Context) bool {
-	if current.Err() != nil || !m.hasStream() {
+	if current.Err() != nil || !m.mayRead() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(current, session/10)
 	defer cancel()
+	if m.def.Mirrored && !m.confirmed { // the mirror may have disabled it just before the promotion
+		stored, err := m.mappings.Get(ctx, m.def.ARN())
+		if m.confirmed = err == nil && stored.Version == m.def.Version; !m.confirmed {
+			return false
+		}
+	}
 	switch f, err := m.def.Target(ctx, m.invoker); {
 	case err == nil:
 		m.runnable = true

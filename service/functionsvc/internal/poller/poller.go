@@ -98,7 +98,8 @@ func (p *Poller) reconcile(node context.Context, running *sync.WaitGroup) {
 	p.tasks = make(map[string]*task, len(p.defs))
 	for _, def := range p.defs {
 		old, chosen := outdated[def.UUID], p.Chosen(def)
-		if old != nil && old.def.Version == def.Version && old.def.Deleted == def.Deleted && old.chosen == chosen {
+		// A mirror can create a deleted mapping again, with its UUID and a version that it has had.
+		if old != nil && old.def.Version == def.Version && old.def.ModifiedMs == def.ModifiedMs && old.def.Deleted == def.Deleted && old.chosen == chosen {
 			p.tasks[def.UUID] = old
 			delete(outdated, def.UUID)
 			continue

@@ -3,10 +3,12 @@ package poller
 import (
 	"cmp"
 	"context"
+	"math"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/service/shardscan"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -97,6 +99,10 @@ func (l *lane) scan(from stream.Position, take func(record) bool) (reach, error)
 		return reach{next: from}, err
 	}
 	end, encoder := reach{next: from}, newEncoder(l.def, l.lease.Shard, cmp.Or(l.function.Load().Role, l.def.Caller().ARN()))
+	copiedMs, err := l.copiedUntilMs(from)
+	if err != nil {
+		return end, err
+	}
 	for range maxReads {
 		ctx, cancel := context.WithTimeout(l.polling, cluster.OperationTimeout)
 		part, err := l.env.Broker.ReadShard(ctx, broker.Place{Shard: l.id, Next: end.next}, 0, readBytes)
@@ -115,11 +121,32 @@ func (l *lane) scan(from stream.Position, take func(record) bool) (reach, error)
 		}
 		end.first, end.next = cmp.Or(end.first, part.Next), part.Next
 		if part.MillisBehind == 0 || part.Ended {
-			end.tail, end.closed, end.sinceMs = true, part.Ended, l.env.Now().UnixMilli()
+			end.tail, end.closed, end.sinceMs = true, part.Ended, min(l.env.Now().UnixMilli(), max(copiedMs, end.sinceMs, l.sinceMs))
 			break
 		}
 	}
 	return end, nil
+}
+
+// copiedUntilMs returns a time before which a mirror adds no more records to the shard. At the end of a copy,
+// the clock says nothing about the age of the next record.
+func (l *lane) copiedUntilMs(from stream.Position) (int64, error) {
+	s, ok := l.env.Broker.Cluster().Metadata().StreamByID(l.id.Stream)
+	if !ok || s.Settings().Mirror.State != mirror.Copying {
+		return math.MaxInt64, nil
+	}
+	sh, ok := s.Shard(l.id.Index)
+	if !ok {
+		return 0, nil
+	}
+	ctx, cancel := context.WithTimeout(l.polling, cluster.OperationTimeout)
+	defer cancel()
+	req := broker.ProgressRequest{Group: sh.Group, Places: []broker.Place{{Shard: l.id, Next: from}}}
+	if l.window != nil && l.untilClose() <= 0 { // an idle group's time must be made to pass
+		req.UntilMs, req.WaitMs = l.windowEndMs(l.window.first.arrivedMs)+closeDelay.Milliseconds(), copyPoll.Milliseconds()/10
+	}
+	p, err := l.env.Broker.Progress(ctx, req)
+	return p.WatermarkMs, err
 }
 
 func (l *lane) selects(encoder encoder, stamp stream.Stamp, r stream.Record) bool {

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/domain/mirror"
+	"github.com/runnel-io/runnel/internal/service/mirrored"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 )
@@ -20,6 +22,8 @@ const (
 	// closeDelay is how long the window of a quiet shard stays open after its end, for records that
 	// were stamped by a slower clock or are still being replicated.
 	closeDelay = 2 * time.Second
+	// copyPoll is how often an overdue window checks whether a mirror has copied all its records.
+	copyPoll = time.Second
 
 	emptyState = "{}"
 )
@@ -147,6 +151,12 @@ func (l *lane) idleTimeout() time.Duration {
 	if l.window == nil {
 		return l.idleCheckpoint
 	}
-	closes := time.UnixMilli(l.windowEndMs(l.window.first.arrivedMs)).Add(closeDelay)
-	return min(l.idleCheckpoint, closes.Sub(l.env.Now()))
+	if mirrored.StateOf(l.env.Broker, l.id.Stream) == mirror.Copying {
+		return max(l.untilClose(), copyPoll)
+	}
+	return min(l.idleCheckpoint, l.untilClose())
+}
+
+func (l *lane) untilClose() time.Duration {
+	return time.UnixMilli(l.windowEndMs(l.window.first.arrivedMs)).Add(closeDelay).Sub(l.env.Now())
 }

@@ -43,23 +43,32 @@ func (m *Manager) Create(ctx context.Context, spec Spec, may Authorizer) (*Queue
 			return nil, err
 		}
 	}
-	exists := q.errorf(stream.CodeInUse, "already exists.")
-	switch others, err := m.List(ctx, q.Realm); {
-	case err != nil:
+	if err := m.admit(ctx, q); err != nil {
 		return nil, err
-	case slices.ContainsFunc(others, func(other *Queue) bool { return other.Name == q.Name }):
-		return nil, exists
-	case len(others) >= maxQueues:
-		return nil, stream.Errorf(stream.CodeLimitExceeded, "Account %s has reached the limit of %d queues in %s.", q.Realm.Account, maxQueues, q.Realm.Region)
 	}
 	if err := m.locateStart(ctx, q); err != nil {
 		return nil, err
 	}
 	m.begin(q, stream.StatusCreating)
 	if err = m.save(ctx, q); stream.CodeOf(err) == stream.CodeFenced {
-		return nil, exists
+		return nil, q.exists()
 	}
 	return q, err
+}
+
+func (r Ref) exists() error { return r.errorf(stream.CodeInUse, "already exists.") }
+
+// admit returns an error unless a new queue's name is free and its realm has room.
+func (m *Manager) admit(ctx context.Context, q *Queue) error {
+	switch others, err := m.List(ctx, q.Realm); {
+	case err != nil:
+		return err
+	case slices.ContainsFunc(others, func(other *Queue) bool { return other.Name == q.Name }):
+		return q.exists()
+	case len(others) >= maxQueues:
+		return stream.Errorf(stream.CodeLimitExceeded, "Account %s has reached the limit of %d queues in %s.", q.Realm.Account, maxQueues, q.Realm.Region)
+	}
+	return nil
 }
 
 // define validates spec, and returns the part of the definition that does not depend on the stream.

@@ -105,6 +105,9 @@ type Queue struct {
 	Transition stream.Status `json:"transition"`
 	DueMs      int64         `json:"dueMs,omitempty"`
 
+	// Mirrored is set if a mirror has created the queue. It then waits until its stream is promoted.
+	Mirrored bool `json:"mirrored,omitempty"`
+
 	stored []byte // the document that this was decoded from
 }
 
@@ -113,7 +116,7 @@ func (q *Queue) Dispatch() dispatch.Queue {
 	realm, _ := path.Split(q.Stream) // a queue is in the realm of its stream
 	return dispatch.Queue{
 		ID: q.ID, Name: realm + q.Name, Stream: q.StreamID, StartMs: q.TimestampMs, After: q.After, CreatedMs: q.CreatedMs,
-		Visibility: time.Duration(q.VisibilitySeconds) * time.Second, MaxReceives: q.MaxReceiveCount,
+		Visibility: time.Duration(q.VisibilitySeconds) * time.Second, MaxReceives: q.MaxReceiveCount, Mirrored: q.Mirrored,
 	}
 }
 

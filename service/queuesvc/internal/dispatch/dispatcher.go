@@ -165,7 +165,7 @@ func (d *dispatcher) definition() (Queue, error) {
 	if !ok || q.ID != uint64(d.keys) {
 		return q, stream.Errorf(stream.CodeNotFound, "the queue has been deleted")
 	}
-	return q, nil
+	return q, d.m.held(q)
 }
 
 // tick does the periodic work when it is due.
@@ -209,14 +209,17 @@ func (d *dispatcher) sync() error {
 	return nil
 }
 
-func (d *dispatcher) stats() Stats {
-	l := d.ledger
-	s := Stats{
+func statsOf(l *ledger.Ledger) Stats {
+	return Stats{
 		Backlog: l.Visible(ledger.Live), InFlight: l.InFlight(ledger.Live),
 		Dead: l.Visible(ledger.Dead) + l.InFlight(ledger.Dead), DeadInFlight: l.InFlight(ledger.Dead),
 		Received: l.Received, Redelivered: l.Redelivered, Acknowledged: l.Acknowledged,
 		DeadLettered: l.DeadLettered, Restored: l.Restored, Discarded: l.Discarded, Expired: l.Expired,
 	}
+}
+
+func (d *dispatcher) stats() Stats {
+	s := statsOf(d.ledger)
 	if d.feed != nil {
 		s.Problem = d.feed.Problem()
 	}

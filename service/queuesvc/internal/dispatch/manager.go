@@ -87,11 +87,7 @@ func (m *Manager) watchStopping() context.Context {
 
 // Latest returns the present end of a stream, for Queue.After.
 func (m *Manager) Latest(ctx context.Context, id stream.StreamID) ([]byte, error) {
-	start, err := feed.Latest(ctx, m.cfg.Broker, id)
-	if err != nil {
-		return nil, err
-	}
-	return start.Encode(), nil
+	return feed.EncodeLatest(ctx, m.cfg.Broker, id)
 }
 
 // Receive returns visible records and hides them. It fails with CodeLimitExceeded if the queue still

@@ -51,7 +51,7 @@ func (m *Manager) eachStats(yield func(*Stats, ...string)) {
 	var calls errgroup.Group
 	calls.SetLimit(scrapeConcurrency)
 	for i, q := range queues {
-		if q.Name != "" && (m.leads(ledger.Keys(q.ID)) || !m.cfg.KV.InUse() && m.Owner.OwnsMetadata()) {
+		if q.Name != "" && m.held(q) == nil && (m.leads(ledger.Keys(q.ID)) || !m.cfg.KV.InUse() && m.Owner.OwnsMetadata()) {
 			calls.Go(supervise.ErrFunc(ctx, func() error {
 				stats, err := m.Stats(ctx, q)
 				if err == nil {

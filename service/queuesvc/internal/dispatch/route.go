@@ -27,6 +27,11 @@ func (m *Manager) route(ctx context.Context, r request) (resp response, err erro
 	if err := r.check(); err != nil {
 		return resp, err
 	}
+	if q, ok := m.cfg.Lookup(r.name); ok && q.ID == r.id {
+		if held := m.held(q); held != nil {
+			return m.serveHeld(ctx, q, r, held)
+		}
+	}
 	keys, until := ledger.Keys(r.id), time.Now().Add(r.wait)
 	if !m.cfg.KV.InUse() { // the partition has no leader until a first transaction creates the groups
 		if _, err := m.cfg.KV.Commit(ctx, keys.Partition(), kv.Txn{Delete: [][]byte{keys.All().Start}}); err != nil {

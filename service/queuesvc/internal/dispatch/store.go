@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
@@ -43,7 +44,7 @@ func (d *dispatcher) load() error {
 		return err
 	}
 	d.startClock()
-	if d.revision == 0 {
+	if d.ledger.Secret == [16]byte{} { // also for the standby of a queue that was never used
 		_, _ = rand.Read(d.ledger.Secret[:]) // never fails
 	}
 	if err := d.commit(); err != nil {
@@ -55,7 +56,7 @@ func (d *dispatcher) load() error {
 
 func (d *dispatcher) loadSource() error {
 	// This node may not have heard of the queue's creation yet or, if it has no rows, of its deletion.
-	if _, err := d.definition(); err != nil || d.revision == 0 {
+	if q, err := d.definition(); err != nil || d.revision == 0 || d.lacksCopiedShard(q) {
 		ctx, cancel := context.WithTimeout(d.ctx, cluster.OperationTimeout)
 		defer cancel()
 		if err := d.m.cluster.ReadBarrier(ctx); err != nil {
@@ -66,9 +67,22 @@ func (d *dispatcher) loadSource() error {
 	if err != nil {
 		return err
 	}
-	d.source = feed.Source{Broker: d.m.cfg.Broker, Stream: q.Stream, StartMs: q.StartMs, CreatedMs: q.CreatedMs, OnExpired: d.noteExpired}
-	d.source.Start, err = feed.ParseStart(q.After)
+	d.source, err = d.m.sourceOf(q)
+	d.source.OnExpired = d.noteExpired
 	return err
+}
+
+// lacksCopiedShard reports whether the ledger has a shard of a copy that this node does not know. A mirror adds
+// shards in any order, so only current metadata shows whether that shard has expired.
+func (d *dispatcher) lacksCopiedShard(q Queue) bool {
+	meta, ok := d.m.cluster.Metadata().StreamByID(q.Stream)
+	return ok && meta.Settings().Mirror.Copied() && slices.ContainsFunc(d.ledger.Shards(), func(index uint32) bool { return feed.Removed(meta, index) })
+}
+
+func (m *Manager) sourceOf(q Queue) (feed.Source, error) {
+	source := feed.Source{Broker: m.cfg.Broker, Stream: q.Stream, StartMs: q.StartMs, CreatedMs: q.CreatedMs}
+	err := source.SetStart(q.After)
+	return source, err
 }
 
 // startClock continues the queue's clock. It runs on the monotonic clock, and only the time since the

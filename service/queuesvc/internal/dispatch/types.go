@@ -35,7 +35,8 @@ type Queue struct {
 	// After, a result of Manager.Latest, excludes the records that the stream had at that time.
 	After       []byte
 	Visibility  time.Duration
-	MaxReceives int // 0 turns dead-lettering off
+	MaxReceives int  // 0 turns dead-lettering off
+	Mirrored    bool // a mirror has created it
 }
 
 // ReceiveRequest asks for visible records.

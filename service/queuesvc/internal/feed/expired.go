@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -56,6 +57,9 @@ func (f *Feed) noteRead(s *shard, c *Chunk) {
 	}
 	if n := len(c.records); n > 0 {
 		s.unreadSinceMs = c.records[n-1].ArrivedMs
+		if f.meta.Settings().Mirror.State == mirror.Copying {
+			return // the source may have more records of that age
+		}
 	}
 	if !c.more {
 		s.unreadSinceMs = max(s.unreadSinceMs, c.readMs-arrivalMarginMs)

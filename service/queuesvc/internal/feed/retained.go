@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -50,14 +51,21 @@ func firstBlock(ctx context.Context, b *broker.Broker, sh *metadata.Shard, since
 
 // emptyUntil returns an end such that a shard has no record in [from, end) and will never get one.
 func (s Source) emptyUntil(ctx context.Context, sh *metadata.Shard, from stream.Position) (stream.Position, error) {
-	end := from
+	end, role := from, s.role()
+	if role.Copied() {
+		copied, err := s.shardEnd(ctx, sh)
+		if err != nil {
+			return from, err
+		}
+		end = max(end, copied)
+	}
 	for _, group := range sh.Groups() {
 		e, err := s.Broker.Extents(ctx, broker.ExtentsRequest{Group: group, Stream: s.Stream, Shard: int64(sh.ID.Index), From: from})
 		if err != nil || len(e.Shards) > 0 {
 			return from, err
 		}
-		if group == sh.Group {
-			end = max(from, e.Next)
+		if group == sh.Group && role.State != mirror.Copying {
+			end = max(end, e.Next)
 		}
 	}
 	// The head's next position bounds the shard's future records only if the shard was still there.

@@ -20,6 +20,7 @@ type Source struct {
 	CreatedMs int64
 	OnExpired func(Expired)
 
+	shardStart map[uint32]stream.Position                    // replaces Start in a stream that a mirror has created
 	beforeRead func(ctx context.Context, shard uint32) error // lets tests fail or delay reads
 }
 

@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"maps"
@@ -62,7 +63,7 @@ func ParseStart(b []byte) (Start, error) {
 // a move, the old group's Start can therefore lie beyond records that the new group stores later. The
 // result is not final until the metadata shows where the shard's span in the old group has ended.
 func (s Source) position(sh *metadata.Shard, cursors map[uint32]stream.Position) (at stream.Position, final bool) {
-	if cursor := cursors[sh.ID.Index]; cursor > 0 {
+	if cursor := cmp.Or(cursors[sh.ID.Index], s.shardStart[sh.ID.Index]); cursor > 0 {
 		return cursor, true
 	}
 	if s.Start.excludesDropped(sh.History) {

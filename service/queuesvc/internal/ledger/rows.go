@@ -29,8 +29,7 @@ func (l *Ledger) Flush() (t kv.Txn) {
 			delete(l.shards, s.index)
 			continue
 		}
-		value := varint.Append([]byte{rowVersion}, uint64(s.next), uint64(s.oldestMs), s.parked[Live], s.parked[Dead], s.parkedDelivery)
-		t.Put = append(t.Put, kv.Put{Key: l.keys.shard(s.index), Value: value})
+		t.Put = append(t.Put, kv.Put{Key: l.keys.shard(s.index), Value: s.encode()})
 	}
 	t.Put = append(t.Put, kv.Put{Key: l.keys.Head(), Value: l.Head.encode()})
 	l.dirtyPages, l.dirtyShards = nil, nil
@@ -66,6 +65,22 @@ func (h *Head) encode() []byte {
 		b = varint.Append(b, *c)
 	}
 	return b
+}
+
+func (s *shard) encode() []byte {
+	return varint.Append([]byte{rowVersion}, uint64(s.next), uint64(s.oldestMs), s.parked[Live], s.parked[Dead], s.parkedDelivery)
+}
+
+func (s *shard) decode(v *varint.Reader) {
+	s.next, s.oldestMs = stream.Position(v.Int64()), v.Int64()
+	s.parked, s.parkedDelivery = [2]uint64{v.Uint64(), v.Uint64()}, v.Uint64()
+}
+
+func readSpan(v *varint.Reader, page uint64) span {
+	base := stream.Position(page * pageSize)
+	s := span{first: base + stream.Position(v.Byte()), end: base + stream.Position(v.Byte()) + 1}
+	s.State = State{Delivery: v.Uint64(), DeadlineMs: v.Int64(), FirstReceivedMs: v.Int64(), Receives: v.Uint32()}
+	return s
 }
 
 func encodeSpans(spans []span) []byte {
@@ -117,12 +132,10 @@ func (l *Ledger) Load(row kv.Item) error {
 		}
 	case rowShard:
 		s := l.shard(r.shardIndex())
-		s.next, s.oldestMs = stream.Position(v.Int64()), v.Int64()
+		s.decode(v)
 		for _, in := range Lanes {
-			s.parked[in] = v.Uint64()
 			l.lanes[in].parked += s.parked[in]
 		}
-		s.parkedDelivery = v.Uint64()
 	default:
 		p, _, err := l.loadSpans(row, rowPage)
 		if err == nil {
@@ -147,10 +160,8 @@ func (l *Ledger) loadSpans(row kv.Item, kind byte) (p *Page, records uint64, err
 		return nil, 0, corrupt(row)
 	}
 	p = l.page(in, sh, number)
-	base := stream.Position(number * pageSize)
 	for v := &r.value; v.Len() > 0; {
-		s := span{first: base + stream.Position(v.Byte()), end: base + stream.Position(v.Byte()) + 1}
-		s.State = State{Delivery: v.Uint64(), DeadlineMs: v.Int64(), FirstReceivedMs: v.Int64(), Receives: v.Uint32()}
+		s := readSpan(v, number)
 		if v.Require(s.first < s.end && s.end <= sh.next && !sh.overlaps(s) && (kind == rowPage || s.DeadlineMs == 0)) {
 			l.insert(p, s)
 			records += uint64(s.count())
