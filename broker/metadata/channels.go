@@ -19,7 +19,7 @@ func (m *Machine) checkChannel(d *Delivery) *stream.Error {
 	}
 	for _, other := range m.deliveries { // one for each kind of destination
 		if other.Source == d.Source && stream.IsChannel(other.Name) && other.ToTable == d.ToTable {
-			return errTooManyChannels(m.cfg.Account, d)
+			return m.account().TooManyChannels(d.Source, d.ToTable)
 		}
 	}
 	return nil
@@ -44,19 +44,4 @@ func (m *Machine) likeDelivery(name string) (n int) {
 		}
 	}
 	return n
-}
-
-func errTooManyChannels(a Account, d *Delivery) *stream.Error {
-	a, name := a.of(d.Source)
-	to := "bucket"
-	if d.ToTable {
-		to = "table"
-	}
-	return stream.Errorf(stream.CodeLimitExceeded, "Stream %s under account %s already has a channel to a %s; the limit is one.", name, a.ID, to)
-}
-
-func errHasChannel(a Account, name, channel string) *stream.Error {
-	_, channel = a.of(channel)
-	a, name = a.of(name)
-	return stream.Errorf(stream.CodeInUse, "Stream %s under account %s has the channel %s, which must be deleted first.", name, a.ID, channel)
 }

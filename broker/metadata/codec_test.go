@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/runnel-io/runnel/broker/metadata/internal/groupsets"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/domain/spans"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -87,6 +89,12 @@ func samples() []Command {
 			Name: "n", Stream: 7, RetentionHours: 24, Shards: []Shard{{ID: stream.ShardID{Index: 3}, Group: 2, CreatedSec: 1, Parent: 1, Adjacent: -1}},
 			MinCreatedSec: 9, Consumers: []Consumer{{Name: "c", CreatedSec: 5}}, Limits: l,
 		},
+		&CreateCopy{
+			Name: "n", Stream: 7, CreatedMs: 5, RetentionHours: 24, Shards: []Shard{{Group: 2, CreatedSec: 1, Parent: -1, Adjacent: -1, OpenedMs: 5, OriginStart: "0"}},
+			Limits: l, Settings: Settings{Mirror: mirror.Role{State: mirror.Copying, Mirror: "m", Source: "s", Epoch: 1}},
+		},
+		&ReshardCopy{Stream: 7, Parents: []Shard{{OriginEnd: "9"}}, Children: []Shard{{ID: stream.ShardID{Index: 3}, Group: 2, Adjacent: -1}}, Limits: l},
+		&SetRole{Stream: 7, From: mirror.Stopped, To: mirror.Writable},
 		&FinishRestore{Stream: 7, Endings: []Ending{{End: 4, ClosedMs: 5}, {}}, Limits: l},
 	}
 }
@@ -139,7 +147,7 @@ func FuzzRows(f *testing.F) {
 	s := &Stream{Name: "n", Status: Updating, Op: &Operation{Kind: OpReshard, Step: StepClose, First: 3, Count: 2}, ScaledMs: []int64{1}}
 	sh := &Shard{Parent: -1, Adjacent: -1, Phase: Open}
 	sys := system{groups: 2, ready: []bool{true, false}}
-	for _, b := range [][]byte{s.encode(), encodeShard(sh), sys.encode(), encodeTombstone(7), groupSets{{1, 1, 2}}.encode()} {
+	for _, b := range [][]byte{s.encode(), encodeShard(sh), sys.encode(), encodeTombstone(7), encodeGroupSets(groupsets.Sets{{Kind: 1, First: 1, Count: 2}})} {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -159,7 +167,7 @@ func FuzzRows(f *testing.F) {
 			}
 		}
 		if sets, err := decodeGroupSets(b, sys); err == nil {
-			if again, err := decodeGroupSets(sets.encode(), sys); err != nil || !reflect.DeepEqual(sets, again) {
+			if again, err := decodeGroupSets(encodeGroupSets(sets), sys); err != nil || !reflect.DeepEqual(sets, again) {
 				t.Fatalf("kinds: %v", err)
 			}
 		}

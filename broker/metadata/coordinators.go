@@ -7,7 +7,7 @@ func (m *Machine) lastCoordinator() (last uint32) {
 		return 0
 	}
 	for g := m.sys.founding + 1; g <= m.sys.groups; g++ {
-		if m.sys.kinds.kindOf(g) != KindShards {
+		if m.sys.kinds.KindOf(g) != KindShards {
 			continue
 		}
 		if !m.sys.ready[g-1] || !m.topology.Complete(g) {

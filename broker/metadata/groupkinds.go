@@ -1,9 +1,9 @@
 package metadata
 
 import (
-	"fmt"
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/metadata/internal/groupsets"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -54,64 +54,31 @@ func (c *Reroute) fields(f *codec) { c.Document.fields(f) }
 
 func (m *Machine) reroute(c *Reroute) *stream.Error { return m.setDocument(&c.Document) }
 
-// groupSet is the consecutive groups that one AddGroups or GrowKind added.
-type groupSet struct {
-	kind         uint8
-	first, count uint32
-}
-
-// groupSets are ordered by first group. A group that is in none of them holds shards.
-type groupSets []groupSet
-
-func (sets groupSets) kindOf(group uint32) uint8 {
-	for _, s := range sets {
-		if group >= s.first && group-s.first < s.count {
-			return s.kind
-		}
-	}
-	return KindShards
-}
-
-func (sets groupSets) has(kind uint8) bool {
-	return slices.ContainsFunc(sets, func(s groupSet) bool { return s.kind == kind })
-}
-
 // GroupKind returns the kind of a data group. Kinds are published together with the number
 // of groups, so the result is final for every group up to a value that Founded has returned.
-func (m *Machine) GroupKind(group uint32) uint8 { return m.view.sys.Load().kinds.kindOf(group) }
+func (m *Machine) GroupKind(group uint32) uint8 { return m.view.sys.Load().kinds.KindOf(group) }
 
 // GroupsOfKind returns the data groups of a kind in ascending order, including those that
 // have not been bootstrapped yet. The caller may modify the slice.
 func (m *Machine) GroupsOfKind(kind uint8) []uint32 {
 	sys := m.view.sys.Load()
-	var groups []uint32
-	for g := uint32(1); g <= sys.groups; g++ {
-		if sys.kinds.kindOf(g) == kind {
-			groups = append(groups, g)
-		}
-	}
-	return groups
+	return sys.kinds.Groups(kind, sys.groups)
 }
 
 // InitialGroups returns the consecutive groups that AddGroups gave a kind. count is 0 before that.
 func (m *Machine) InitialGroups(kind uint8) (first, count uint32) {
-	for _, s := range m.view.sys.Load().kinds {
-		if s.kind == kind {
-			return s.first, s.count
-		}
-	}
-	return 0, 0
+	return m.view.sys.Load().kinds.Initial(kind)
 }
 
 func (m *Machine) growKind(c *GrowKind) *stream.Error {
-	if !m.sys.kinds.has(c.Kind) || c.Group != m.sys.groups+1 {
+	if !m.sys.kinds.Has(c.Kind) || c.Group != m.sys.groups+1 {
 		return stream.Errorf(stream.CodeInvalidArgument, "cannot add group %d to kind %d: the kind must have groups, and the next group is %d", c.Group, c.Kind, m.sys.groups+1)
 	}
 	return m.appendGroups(&AddGroups{Kind: c.Kind, Count: 1, Homes: []string{c.Home}})
 }
 
 func (m *Machine) addGroups(c *AddGroups) *stream.Error {
-	if m.sys.kinds.has(c.Kind) {
+	if m.sys.kinds.Has(c.Kind) {
 		return nil
 	}
 	return m.appendGroups(c)
@@ -125,8 +92,8 @@ func (m *Machine) appendGroups(c *AddGroups) *stream.Error {
 	m.sys.groups += c.Count
 	// The published state shares these slices, so they are replaced rather than extended.
 	m.sys.ready = slices.Concat(m.sys.ready, make([]bool, c.Count))
-	m.sys.kinds = slices.Concat(m.sys.kinds, groupSets{{c.Kind, first, c.Count}})
-	m.batch.Set(key.MetaState(kindsRow), m.sys.kinds.encode())
+	m.sys.kinds = slices.Concat(m.sys.kinds, groupsets.Sets{{Kind: c.Kind, First: first, Count: c.Count}})
+	m.batch.Set(key.MetaState(kindsRow), encodeGroupSets(m.sys.kinds))
 
 	// Even a single node gets a new topology: that is what prompts it to open the groups.
 	m.topology = m.topology.clone()
@@ -161,30 +128,16 @@ func (m *Machine) checkAddGroups(c *AddGroups) *stream.Error {
 	return nil
 }
 
-func (sets *groupSets) fields(f *codec) {
-	list(f, (*[]groupSet)(sets), 3, func(s *groupSet) {
-		f.Byte(&s.kind)
-		f.Uint32(&s.first)
-		f.Uint32(&s.count)
-	})
+func encodeGroupSets(sets groupsets.Sets) []byte {
+	return encode(func(f *codec) { sets.Fields(&f.Codec) })
 }
 
-func (sets groupSets) encode() []byte { return encode(sets.fields) }
-
 // decodeGroupSets reads the kinds row and checks it against the system row.
-func decodeGroupSets(b []byte, sys system) (sets groupSets, err error) {
-	if err := decode(b, "metadata kinds row", sets.fields); err != nil {
+func decodeGroupSets(b []byte, sys system) (sets groupsets.Sets, err error) {
+	if err := decode(b, "metadata kinds row", func(f *codec) { sets.Fields(&f.Codec) }); err != nil {
 		return nil, err
 	}
-	last := uint64(sys.founding) // the founding groups hold shards
-	for i, s := range sets {
-		end := uint64(s.first) + uint64(s.count) - 1
-		if s.kind == KindShards || sets[:i].has(s.kind) && s.count > 1 || s.count == 0 || uint64(s.first) <= last || end > uint64(sys.groups) {
-			return nil, fmt.Errorf("kind %d cannot have %d groups from group %d on", s.kind, s.count, s.first)
-		}
-		last = end
-	}
-	return sets, nil
+	return sets, sets.Check(sys.founding, sys.groups)
 }
 
 func (m *Machine) restoreGroupKinds(r storage.Reader) error {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/broker/metadata/internal/groupsets"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -223,22 +224,22 @@ func TestKindsSurviveSnapshotsAndBackups(t *testing.T) {
 func TestKindsRowIsWhatTheFormatSays(t *testing.T) {
 	t.Parallel()
 	sys := system{groups: 303, founding: 2}
-	sets := groupSets{{1, 3, 4}, {7, 300, 4}}
-	if got, want := hex.EncodeToString(sets.encode()), "01"+"02"+"010304"+"07ac0204"; got != want {
+	sets := groupsets.Sets{{Kind: 1, First: 3, Count: 4}, {Kind: 7, First: 300, Count: 4}}
+	if got, want := hex.EncodeToString(encodeGroupSets(sets)), "01"+"02"+"010304"+"07ac0204"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if got, err := decodeGroupSets(sets.encode(), sys); err != nil || !slices.Equal(got, sets) {
+	if got, err := decodeGroupSets(encodeGroupSets(sets), sys); err != nil || !slices.Equal(got, sets) {
 		t.Errorf("decoded %v, %v", got, err)
 	}
-	for what, bad := range map[string]groupSets{
-		"kind 0":           {{0, 3, 1}},
-		"no groups":        {{1, 3, 0}},
-		"a founding group": {{1, 2, 1}},
-		"a missing group":  {{1, 303, 2}},
-		"a kind twice":     {{1, 3, 1}, {1, 4, 2}},
-		"an overlap":       {{1, 3, 2}, {2, 4, 1}},
+	for what, bad := range map[string]groupsets.Sets{
+		"kind 0":           {{Kind: 0, First: 3, Count: 1}},
+		"no groups":        {{Kind: 1, First: 3, Count: 0}},
+		"a founding group": {{Kind: 1, First: 2, Count: 1}},
+		"a missing group":  {{Kind: 1, First: 303, Count: 2}},
+		"a kind twice":     {{Kind: 1, First: 3, Count: 1}, {Kind: 1, First: 4, Count: 2}},
+		"an overlap":       {{Kind: 1, First: 3, Count: 2}, {Kind: 2, First: 4, Count: 1}},
 	} {
-		if _, err := decodeGroupSets(bad.encode(), sys); err == nil {
+		if _, err := decodeGroupSets(encodeGroupSets(bad), sys); err == nil {
 			t.Errorf("a row with %s is accepted", what)
 		}
 	}

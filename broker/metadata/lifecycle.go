@@ -40,6 +40,9 @@ func (r *Rescaling) Error() string {
 }
 
 func errRescaling(s *Stream) *stream.Error {
+	if s.Op.Kind == OpRole || s.copying() {
+		return stream.Wrap(stream.CodeUnavailable, &Rescaling{s.ID}, "a mirror is changing the stream")
+	}
 	if s.Op.Kind == OpMove {
 		return stream.Wrap(stream.CodeUnavailable, &Rescaling{s.ID}, "shards of the stream are moving to other groups")
 	}
@@ -107,7 +110,7 @@ func (m *Machine) checkGroups(groups ...uint32) *stream.Error {
 		if !m.hasGroup(g) {
 			return stream.Errorf(stream.CodeInvalidArgument, "data group %d does not exist", g)
 		}
-		if kind := m.sys.kinds.kindOf(g); kind != KindShards {
+		if kind := m.sys.kinds.KindOf(g); kind != KindShards {
 			return stream.Errorf(stream.CodeInvalidArgument, "data group %d is of kind %d and cannot hold shards", g, kind)
 		}
 		if !m.topology.Complete(g) {
@@ -126,13 +129,13 @@ func (m *Machine) deleteStream(c *DeleteStream) *stream.Error {
 		return m.cfg.Account.NotActive(c.Name, old.Status)
 	}
 	if old.settings.Queues > 0 {
-		return errHasQueues(m.cfg.Account, old)
+		return m.account().HasQueues(old.Name, old.settings.Queues)
 	}
 	if n := len(old.Consumers(m.sys.timeMs)); n > 0 && !c.EnforceConsumers {
 		return m.reject(c.Name).HasConsumers(n)
 	}
 	if channel := m.channelOf(c.Name); channel != nil {
-		return errHasChannel(m.cfg.Account, c.Name, channel.Name)
+		return m.account().HasChannel(c.Name, channel.Name)
 	}
 	s := old.clone()
 	s.Status = Deleting

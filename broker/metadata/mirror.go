@@ -3,6 +3,7 @@ package metadata
 import (
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/metadata/internal/shardmap"
 	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -59,11 +60,7 @@ func (c *SetRole) fields(f *codec) {
 }
 
 func (f *codec) copiedShards(v *[]Shard) {
-	list(f, v, 39, func(sh *Shard) {
-		f.plannedShard(sh)
-		f.Time(&sh.OpenedMs)
-		f.String(&sh.OriginStart)
-	})
+	list(f, v, 39, func(sh *Shard) { f.CopiedShard((*shardmap.Shard)(sh)) })
 	f.Require(len(*v) > 0)
 }
 
@@ -127,7 +124,7 @@ func (m *Machine) reshardCopy(c *ReshardCopy) *stream.Error {
 	for _, sh := range c.Children {
 		children = append(children, Child{Range: sh.Range, Parent: uint32(sh.Parent), Adjacent: sh.Adjacent})
 	}
-	if !old.copying() || !old.succeeded(children) {
+	if !old.copying() || !shardmap.Succeeds(unwrap(old.open), children) {
 		return errStale("the source's reshard", c.Stream)
 	}
 	if err := m.checkShardLimit(old.Name, c.Limits, len(children)-len(c.Parents)); err != nil {
@@ -156,19 +153,6 @@ func (s *Stream) copiedRound() []*Shard {
 		return s.open
 	}
 	return slices.DeleteFunc(slices.Clone(s.shards), func(sh *Shard) bool { return sh.Phase != Planned })
-}
-
-// keepSourceTimes gives the shards that flip has just replaced the times with which the round was planned.
-func (s *Stream) keepSourceTimes(planned []*Shard) {
-	for _, p := range planned {
-		child, _ := s.Shard(p.ID.Index)
-		child.OpenedMs = p.OpenedMs
-		for _, index := range []int64{p.Parent, p.Adjacent} {
-			if parent, ok := s.Shard(uint32(index)); ok {
-				parent.ClosedMs = p.OpenedMs
-			}
-		}
-	}
 }
 
 func (m *Machine) setRole(c *SetRole) *stream.Error {

@@ -41,19 +41,11 @@ func (c *FinishMove) fields(f *codec) {
 	f.StreamID(&c.Stream)
 	list(f, &c.Shards, 6, func(sh *ShardHistory) {
 		f.Uint32(&sh.Shard)
-		f.history(&sh.History)
+		f.History(&sh.History)
 	})
 }
 
 func (c *DropSpans) fields(f *codec) { (*FinishMove)(c).fields(f) }
-
-func (f *codec) history(h **spans.History) {
-	if f.Decoding {
-		*h = spans.Read(&f.In)
-	} else {
-		f.Out = (*h).Append(f.Out)
-	}
-}
 
 // editShard replaces a shard of a cloned stream with a copy, and adds its place to those to write. It
 // returns nil if the stream has no such shard.

@@ -77,10 +77,5 @@ func (m *Machine) admitQueue(s *Stream, l Limits) *stream.Error {
 	return m.checkConsumerLimit(s, l)
 }
 
-func errHasQueues(a Account, s *Stream) *stream.Error {
-	a, name := a.of(s.Name)
-	return stream.Errorf(stream.CodeInUse, "Stream %s under account %s has %d queue(s), which must be deleted first.", name, a.ID, s.settings.Queues)
-}
-
 // QueuesChanged returns a channel that is closed when the next change of a queue is published.
 func (m *Machine) QueuesChanged() <-chan struct{} { return *m.view.queuesChanged.Load() }

@@ -128,7 +128,7 @@ func (m *Machine) planRound(c *PlanRound) *stream.Error {
 func (m *Machine) rescale(c *Rescale) *stream.Error {
 	old, ok := m.streams[c.Stream]
 	if !ok || old.Status != Active || old.Op != nil || old.settings.Mode != OnDemand || old.NextShard != c.First ||
-		!old.succeeded(c.Children) || m.checkWritable(old) != nil {
+		!shardmap.Succeeds(unwrap(old.open), c.Children) || m.checkWritable(old) != nil {
 		return errStale("rescaling", c.Stream)
 	}
 	for _, ch := range c.Children {
@@ -141,29 +141,6 @@ func (m *Machine) rescale(c *Rescale) *stream.Error {
 	}
 	m.plan(old, Operation{Kind: OpRescale}, c.Children)
 	return nil
-}
-
-// succeeded tells whether children can take the place of their parents: then the open
-// shards tile the hash space again.
-func (s *Stream) succeeded(children []Child) bool {
-	gone := make(map[uint32]bool, 2*len(children))
-	after := Stream{}
-	for _, ch := range children {
-		gone[ch.Parent] = true
-		if ch.Adjacent >= 0 {
-			gone[uint32(ch.Adjacent)] = true
-		}
-		after.shards = append(after.shards, &Shard{Range: ch.Range, Phase: Open})
-	}
-	for _, sh := range s.open {
-		if gone[sh.ID.Index] {
-			delete(gone, sh.ID.Index)
-			continue
-		}
-		after.shards = append(after.shards, sh)
-	}
-	after.remap()
-	return len(children) > 0 && len(gone) == 0 && after.tiles()
 }
 
 func (s *Stream) isOpen(index uint32) bool {
@@ -200,19 +177,7 @@ func (m *Machine) plan(old *Stream, op Operation, children []Child) {
 }
 
 // RoundParents are the indexes of the parents of the operation's round, in order.
-func (s *Stream) RoundParents() []uint32 {
-	var out []uint32
-	for _, sh := range s.Round() {
-		if sh.Parent >= 0 {
-			out = append(out, uint32(sh.Parent))
-		}
-		if sh.Adjacent >= 0 {
-			out = append(out, uint32(sh.Adjacent))
-		}
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
-}
+func (s *Stream) RoundParents() []uint32 { return shardmap.Parents(unwrap(s.Round())) }
 
 func resharding(op *Operation) bool { return op.Kind == OpReshard || op.Kind == OpRescale }
 
@@ -245,7 +210,7 @@ func (m *Machine) flip(c *Flip) *stream.Error {
 	}
 	places = append(places, s.openAll(at)...)
 	if s.copying() {
-		s.keepSourceTimes(old.Round())
+		shardmap.KeepPlannedTimes(unwrap(s.shards), unwrap(old.Round()))
 	}
 	if !s.tiles() {
 		return stream.Errorf(stream.CodeInternal, "round %d of stream incarnation %d does not tile the hash space", c.First, c.Stream)

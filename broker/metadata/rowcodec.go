@@ -3,6 +3,8 @@ package metadata
 import (
 	"fmt"
 
+	"github.com/runnel-io/runnel/broker/metadata/internal/groupsets"
+	"github.com/runnel-io/runnel/broker/metadata/internal/shardmap"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -15,7 +17,7 @@ type system struct {
 	founding   uint32 // how many groups there were at first
 	ready      []bool // by group - 1: bootstrapped
 	keys       stream.Keyring
-	kinds      groupSets // stored in a row of its own, so that the system row stays readable by every release
+	kinds      groupsets.Sets // stored in a row of its own, so that the system row stays readable by every release
 }
 
 func (s system) founded() bool { return s.groups > 0 }
@@ -66,16 +68,7 @@ func (s *Stream) fields(f *codec) {
 	s.Op.fields(f)
 }
 
-func (op *Operation) fields(f *codec) {
-	f.Byte((*byte)(&op.Kind))
-	f.Byte((*byte)(&op.Step))
-	f.Time(&op.DueMs)
-	f.Uint32(&op.Target)
-	f.Uint32(&op.First)
-	f.Uint32(&op.Count)
-	f.Uint32(&op.Hours)
-	f.Require(op.Kind >= OpCreate && op.Kind <= OpRole && op.Step >= StepOpen && op.Step <= StepFinish)
-}
+func (op *Operation) fields(f *codec) { f.Operation((*shardmap.Operation)(op)) }
 
 func (s *Stream) encode() []byte { return encode(s.fields) }
 
@@ -84,28 +77,7 @@ func decodeStream(id stream.StreamID, b []byte) (*Stream, error) {
 	return s, decode(b, fmt.Sprintf("metadata row of stream incarnation %d", id), s.fields)
 }
 
-func (sh *Shard) fields(f *codec) {
-	f.Byte((*byte)(&sh.Phase))
-	f.HashRange(&sh.Range)
-	f.Uint32(&sh.Group)
-	f.Time(&sh.CreatedSec)
-	f.Time(&sh.OpenedMs)
-	f.Time(&sh.ClosedMs)
-	f.Position(&sh.End)
-	f.OptionalIndex(&sh.Parent)
-	f.OptionalIndex(&sh.Adjacent)
-	f.Require(sh.Phase >= Planned && sh.Phase <= Closed)
-	f.Added(1, &sh.MovingTo)
-	var hasHistory uint32
-	if sh.History != nil {
-		hasHistory = 1
-	}
-	if f.Added(2, &hasHistory); hasHistory != 0 {
-		f.history(&sh.History)
-	}
-	f.AddedString(3, &sh.OriginStart)
-	f.AddedString(4, &sh.OriginEnd)
-}
+func (sh *Shard) fields(f *codec) { f.Shard((*shardmap.Shard)(sh)) }
 
 func encodeShard(sh *Shard) []byte { return encode(sh.fields) }
 

@@ -199,15 +199,4 @@ func (s *Stream) lastSec() int64 {
 }
 
 // tiles tells whether the open shards cover the hash space exactly once.
-func (s *Stream) tiles() bool {
-	if len(s.open) == 0 || s.open[0].Range.Start != (stream.HashKey{}) {
-		return false
-	}
-	for i := 1; i < len(s.open); i++ {
-		prev, cur := s.open[i-1].Range, s.open[i].Range
-		if prev.End.Compare(cur.Start) >= 0 || prev.End.Next() != cur.Start {
-			return false
-		}
-	}
-	return s.open[len(s.open)-1].Range.End == stream.MaxHashKey
-}
+func (s *Stream) tiles() bool { return shardmap.Tiles(unwrap(s.open)) }

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"github.com/runnel-io/runnel/broker/metadata/internal/shardmap"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -25,7 +26,7 @@ func (c *BeginRestore) fields(f *codec) {
 	f.String(&c.Name)
 	f.StreamID(&c.Stream)
 	f.Uint32(&c.RetentionHours)
-	list(f, &c.Shards, 37, f.plannedShard)
+	list(f, &c.Shards, 37, func(sh *Shard) { f.PlannedShard((*shardmap.Shard)(sh)) })
 	f.Require(len(c.Shards) > 0)
 	f.Time(&c.MinCreatedSec)
 	list(f, &c.Consumers, 6, func(consumer *Consumer) {
@@ -34,15 +35,6 @@ func (c *BeginRestore) fields(f *codec) {
 	})
 	c.Limits.fields(f)
 	c.Settings.fields(f)
-}
-
-func (f *codec) plannedShard(sh *Shard) {
-	f.Uint32(&sh.ID.Index)
-	f.HashRange(&sh.Range)
-	f.Uint32(&sh.Group)
-	f.Time(&sh.CreatedSec)
-	f.OptionalIndex(&sh.Parent)
-	f.OptionalIndex(&sh.Adjacent)
 }
 
 // NextStream returns the ID that the next new stream gets.
