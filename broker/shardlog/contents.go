@@ -44,7 +44,7 @@ func (m *Machine) restoreContents(r storage.Reader, in SegmentID) error {
 		}
 		x := latest[s]
 		if c.BeginsRun || x == nil {
-			x = &shard{open: opening{first: h.First, after: h.First - 1, arrivalMs: h.ArrivedMs}}
+			x = &shard{open: &opening{first: h.First, after: h.First - 1, arrivalMs: h.ArrivedMs}}
 			latest[s] = x
 		}
 		x.addBlock(&c)

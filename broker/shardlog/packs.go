@@ -97,7 +97,7 @@ func (m *Machine) beginPackedRun(b *storage.Batch, s *shard, seg *segment, h *st
 	if err := m.beginRun(b, s, seg, h.First, h.ArrivedMs); err != nil {
 		return err
 	}
-	s.open = opening{first: h.First, after: s.LastPosition, arrivalMs: h.ArrivedMs, before: s.Records}
+	s.open = &opening{first: h.First, after: s.LastPosition, arrivalMs: h.ArrivedMs, before: s.Records}
 	blocks := int(s.lastRunSize) * runSizeUnit
 	s.packs = make([]inPack, 0, min(blocks+blocks/4+runSizeUnit, maxRunBlocks)) // most runs are about as long as the one before
 	m.show(s)

@@ -31,8 +31,8 @@ type shard struct {
 	// Apply's. Every block reads the first two, which prefetchShards expects here.
 	last SegmentID // that holds its last block, zero if it never had one
 	ShardLife
-	open    opening // of its last run, while that is in packs and may get more
-	movedBy uint64  // the latest entry that gave it records, as the group counts them
+	open    *opening // of its last run, while that is in packs and may get more
+	movedBy uint64   // the latest entry that gave it records, as the group counts them
 
 	shownLife            ShardLife // under mu
 	outRecords, outBytes atomic.Uint64
@@ -65,7 +65,7 @@ func (s *shard) restore(row shardstate.Row) {
 	s.dropRun()
 }
 
-func (s *shard) dropRun() { s.open, s.packs, s.runRecords = opening{}, nil, 0 }
+func (s *shard) dropRun() { s.open, s.packs, s.runRecords = nil, nil, 0 }
 
 // among adds the shard to those whose tallies are to be shown, unless it is there.
 func (s *shard) among(counted []*shard) []*shard {
@@ -93,7 +93,10 @@ func (s *shard) viewPacked() (ShardState, openRun) {
 func (s *shard) publish() {
 	s.dirty = false
 	s.mu.Lock()
-	s.shownLife, s.shownRun = s.ShardLife, openRun{first: s.open.first, after: s.open.after}
+	s.shownLife, s.shownRun = s.ShardLife, openRun{}
+	if s.open != nil {
+		s.shownRun = openRun{first: s.open.first, after: s.open.after}
+	}
 	s.showLocked(s.ShardTally, s.packs)
 }
 

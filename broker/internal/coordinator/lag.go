@@ -152,6 +152,12 @@ func (svc *Service) handleLag(ctx context.Context, c lagCall) ([]lag, error) {
 	return lags, nil
 }
 
+// CountUnread implements broker.Broker.CountUnread, which documents it.
+func (svc *Service) CountUnread(ctx context.Context, id stream.ShardID, next stream.Position) (uint64, error) {
+	l, err := svc.lagByMetadata(ctx, lagQuery{ID: id, Next: next})
+	return l.Records, err
+}
+
 // lagByMetadata counts a shard's records in all its groups, for a caller that does not lead its head.
 func (svc *Service) lagByMetadata(ctx context.Context, q lagQuery) (sum lag, _ error) {
 	if err := svc.cluster.ReadBarrier(ctx); err != nil {

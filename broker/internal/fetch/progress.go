@@ -113,6 +113,11 @@ func (svc *Service) ReadUnread(ctx context.Context, at Place, sinceMs, unreadSin
 	return svc.readShard(ctx, at, sinceMs, ReadRequest{MaxBytes: maxBytes, ReportExpired: true, UnreadSinceMs: unreadSinceMs})
 }
 
+// ReadStored implements broker.Broker.ReadStored, which documents it.
+func (svc *Service) ReadStored(ctx context.Context, at Place, unreadSinceMs int64, maxBytes int) (Part, error) {
+	return svc.readShard(ctx, at, 0, ReadRequest{MaxBytes: maxBytes, ReportExpired: true, UnreadSinceMs: unreadSinceMs, AcceptCompressed: true})
+}
+
 func (svc *Service) readShard(ctx context.Context, at Place, sinceMs int64, req ReadRequest) (Part, error) {
 	r, err := svc.groups.ShardByID(ctx, at.Shard)
 	if err == nil && at.Next == 0 && sinceMs > 0 {

@@ -31,7 +31,7 @@ func (svc *Service) Append(ctx context.Context, a mirror.Append) (mirror.Place, 
 		if err != nil {
 			return mirror.Place{}, err
 		}
-		if a.After, a.Records = c.Last, a.Records[len(c.Records):]; len(a.Records) == 0 {
+		if a.After, a.Records = c.Last, a.Records[len(c.Records.all):]; len(a.Records) == 0 {
 			c.CompleteMs = a.CompleteMs
 		}
 		if _, err := cluster.AtLeader(ctx, svc.cluster, ref.Shard.Group, callAppend, c); err != nil {
@@ -54,8 +54,8 @@ func (svc *Service) handleAppend(ctx context.Context, c appendCall) (none cluste
 	}
 	mark := &shardstate.CopiedBlock{After: c.After, First: c.First, Last: c.Last}
 	st, _ := g.Machine.Shard(c.Shard)
-	if err = st.Mirror.Rejects(mark); err == nil && len(c.Records) > 0 {
-		err = svc.store(ctx, ref.Stream, g, coalesce.Batch{Shard: c.Shard, Records: c.Records, Copied: mark})
+	if err = st.Mirror.Rejects(mark); err == nil && len(c.Records.all) > 0 {
+		err = svc.store(ctx, ref.Stream, g, coalesce.Batch{Shard: c.Shard, Records: c.Records.all, Copied: mark})
 	}
 	if err == nil && c.CompleteMs > 0 {
 		svc.deps.Views.SetComplete(c.Shard, c.CompleteMs)

@@ -30,12 +30,12 @@ type appendCall struct {
 }
 
 // storedRecords have binary keys, so they cross the network as a block.
-type storedRecords []stream.Record
+type storedRecords struct{ all []stream.Record }
 
 func (r storedRecords) MarshalJSON() ([]byte, error) {
 	var block []byte
-	if len(r) > 0 {
-		block = stream.AppendBlock(nil, stream.BlockHeader{First: 1}, r)
+	if len(r.all) > 0 {
+		block = stream.AppendBlock(nil, stream.BlockHeader{First: 1}, r.all)
 	}
 	return json.Marshal(block)
 }
@@ -47,7 +47,7 @@ func (r *storedRecords) UnmarshalJSON(text []byte) error {
 	}
 	block, err := stream.ParseBlock(encoded)
 	for _, record := range block.All() {
-		*r = append(*r, record)
+		r.all = append(r.all, record)
 	}
 	return err
 }
@@ -63,10 +63,10 @@ func nextBatch(sh *metadata.Shard, after mirror.Place, records []mirror.Record) 
 			break
 		}
 	}
-	c := appendCall{Shard: sh.ID, After: after.Position, Last: after, Records: make(storedRecords, count)}
+	c := appendCall{Shard: sh.ID, After: after.Position, Last: after, Records: storedRecords{make([]stream.Record, count)}}
 	keys := make([]byte, 0, keyBytes) // only appended to, so the strings in it never change
 	ownStart := stream.StartingSequence(sh.CreatedSec, sh.ID.Index).String()
-	for i := range c.Records {
+	for i := range c.Records.all {
 		s, problem := stamp(sh, ownStart, c.Last, &records[i])
 		if problem != "" {
 			return c, invalid("cannot copy the record after position %d of %s: %s", c.Last.Position, sh.ID.Name(), problem)
@@ -76,7 +76,7 @@ func nextBatch(sh *metadata.Shard, after mirror.Place, records []mirror.Record) 
 		}
 		begin := len(keys)
 		keys = s.AppendKey(keys)
-		c.Records[i] = stream.Record{PartitionKey: unsafe.String(&keys[begin], len(keys)-begin), Data: s.Data}
+		c.Records.all[i] = stream.Record{PartitionKey: unsafe.String(&keys[begin], len(keys)-begin), Data: s.Data}
 	}
 	c.Last.Number = strings.Clone(c.Last.Number) // it outlives the source's page
 	return c, nil

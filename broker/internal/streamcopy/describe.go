@@ -3,6 +3,7 @@ package streamcopy
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -30,7 +31,7 @@ func (svc *Service) Describe(ctx context.Context, name string) (mirror.Local, er
 	}
 	set := s.Settings()
 	d := mirror.Stream{
-		Name: name, Identity: fmt.Sprintf("%x/%d", svc.meta.Cluster(), s.ID), CreatedMs: s.CreatedMs, RetentionHours: s.RetentionHours,
+		Name: name, Identity: identity(s), CreatedMs: s.CreatedMs, RetentionHours: s.RetentionHours,
 		OnDemand: set.Mode == metadata.OnDemand, MaxRecordKiB: set.MaxRecordKiB, WarmMiBps: set.WarmMiBps, ScatterKeys: set.ScatterKeys,
 		Compression: set.Compression, Monitored: control.MetricNames(set.Metrics), Policy: set.Policy, KeyID: set.KeyID, Tags: map[string]string{},
 	}
@@ -47,6 +48,12 @@ func (svc *Service) Describe(ctx context.Context, name string) (mirror.Local, er
 		})
 	}
 	return mirror.Local{Stream: d, ID: s.ID, Role: set.Mirror}, nil
+}
+
+// identity stays the same in a restored cluster. It covers the mirror because a copy has the creation time of
+// its original, and may have the same ID.
+func identity(s *metadata.Stream) string {
+	return fmt.Sprintf("%d/%d/%.8x", s.ID, s.CreatedMs, sha256.Sum256([]byte(s.Settings().Mirror.Mirror)))
 }
 
 // readable returns the shards that have been opened and have not expired.
@@ -132,12 +139,13 @@ func (svc *Service) handleProgress(ctx context.Context, c progressCall) (all []m
 		return nil, err
 	}
 	for _, id := range c.Shards {
+		completeMs, _ := svc.deps.Views.CompleteMs(g.Machine, id)
 		st, ok := g.Machine.Shard(id)
 		if c.Heads && (!ok || st.Phase == shardlog.Moved) {
 			return nil, shardlog.Moving(id)
 		}
 		total := st.Total()
-		p := mirror.Progress{Shard: id.Index, Copied: st.Mirror.Get().Last, Records: total.Records, Closed: st.Phase == shardlog.Closed}
+		p := mirror.Progress{Shard: id.Index, Copied: st.Mirror.Get().Last, Records: total.Records, Closed: st.Phase == shardlog.Closed, CompleteMs: completeMs}
 		if p.Last = p.Copied; total.LastPosition > p.Last.Position {
 			p.Last = mirror.Place{Position: total.LastPosition, ArrivedMs: total.LastArrivalMs}
 		}

@@ -71,6 +71,8 @@ type Progress struct {
 	Copied  Place  `json:"copied"`  // the last copied record, which is Last until the promotion
 	Records uint64 `json:"records"` // ever stored in this cluster
 	Closed  bool   `json:"closed,omitempty"`
+	// CompleteMs is as in Append, for an open shard of a copy. It can go back when the leader changes.
+	CompleteMs int64 `json:"completeMs,omitempty"`
 }
 
 // Local is a stream of this cluster.
