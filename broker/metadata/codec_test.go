@@ -89,13 +89,13 @@ func samples() []Command {
 			Name: "n", Stream: 7, RetentionHours: 24, Shards: []Shard{{ID: stream.ShardID{Index: 3}, Group: 2, CreatedSec: 1, Parent: 1, Adjacent: -1}},
 			MinCreatedSec: 9, Consumers: []Consumer{{Name: "c", CreatedSec: 5}}, Limits: l,
 		},
+		&FinishRestore{Stream: 7, Endings: []Ending{{End: 4, ClosedMs: 5}, {}}, Limits: l},
 		&CreateCopy{
 			Name: "n", Stream: 7, CreatedMs: 5, RetentionHours: 24, Shards: []Shard{{Group: 2, CreatedSec: 1, Parent: -1, Adjacent: -1, OpenedMs: 5, OriginStart: "0"}},
-			Limits: l, Settings: Settings{Mirror: mirror.Role{State: mirror.Copying, Mirror: "m", Source: "s", Epoch: 1}},
+			Limits: l,
 		},
 		&ReshardCopy{Stream: 7, Parents: []Shard{{OriginEnd: "9"}}, Children: []Shard{{ID: stream.ShardID{Index: 3}, Group: 2, Adjacent: -1}}, Limits: l},
 		&SetRole{Stream: 7, From: mirror.Stopped, To: mirror.Writable},
-		&FinishRestore{Stream: 7, Endings: []Ending{{End: 4, ClosedMs: 5}, {}}, Limits: l},
 	}
 }
 

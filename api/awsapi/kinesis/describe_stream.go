@@ -101,6 +101,9 @@ func shardMembers(o shape.Out, sh *broker.ShardInfo) {
 	hashKeyRange(o, sh.Range)
 	o.Struct("SequenceNumberRange", func(o shape.Out) {
 		o.Text("StartingSequenceNumber", cmp.Or(sh.OriginStart, sh.Start.String()))
+		if sh.OriginStart != "" { // tells a mirror that these numbers hold no positions of ours
+			o.Bool("ForeignSequenceNumbers", true)
+		}
 		if sh.Closed {
 			o.Text("EndingSequenceNumber", cmp.Or(sh.OriginEnd, sh.End.String()))
 		}

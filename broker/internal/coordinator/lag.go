@@ -58,7 +58,7 @@ func (svc *Service) lagIn(ctx context.Context, g *shardgroup.Group, q lagQuery) 
 	return count, nil
 }
 
-// storedLag falls back to an upper bound if the first selected record cannot be read.
+// storedLag falls back to an estimate if the first selected record cannot be read.
 func (svc *Service) storedLag(ctx context.Context, g *shardgroup.Group, s shardlog.ShardState, q lagQuery) (shardlog.Lag, error) {
 	view := svc.fetch.Views().Of(g, &s)
 	next, copiedMs, err := view.Stored(ctx, q.Next, q.FloorMs)

@@ -49,17 +49,17 @@ func (h *hints) add(id stream.ShardID, x hint) {
 	}
 }
 
-// before returns the greatest stored position at which a search for a source's position is known to be safe.
-func (h *hints) before(id stream.ShardID, p stream.Position) stream.Position {
+// before returns the last hint at which a search for a source's position can begin.
+func (h *hints) before(id stream.ShardID, p stream.Position) hint {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	stored := stream.Position(1)
+	best := hint{stored: 1}
 	for _, x := range &h.of(id).recent {
-		if x.next <= p {
-			stored = max(stored, x.stored)
+		if x.next <= p && x.stored >= best.stored {
+			best = x
 		}
 	}
-	return stored
+	return best
 }
 
 // SetComplete notes that this node has applied all records of a copied shard that arrived before ms.

@@ -21,19 +21,29 @@ func (v *View) seek(ctx context.Context, from stream.Position, floorMs int64) (h
 		return hit{}, nil
 	}
 	floorMs = max(floorMs, v.copies.FloorMs)
-	return v.search(ctx, v.svc.hints.before(v.id, from), floorMs, func(p *mirror.Place) bool {
+	h := v.svc.hints.before(v.id, from)
+	near := from <= v.copies.First || h.next != 0 && from-h.next <= stream.MaxReadRecords
+	return v.search(ctx, h.stored, near, floorMs, func(p *mirror.Place) bool {
 		return p.Position >= from && p.ArrivedMs >= floorMs
 	})
 }
 
 // search finds the first copied record that is stored at or after lo and has reached a target, as all later
-// ones then have. It tries the block at lo, where a sequential reader continues, and then bisects.
-func (v *View) search(ctx context.Context, lo stream.Position, floorMs int64, reached func(*mirror.Place) bool) (best hit, _ error) {
+// ones then have. If near is set it first tries the block at lo, where a sequential reader continues.
+//
+// It then steps back from the end, ever further, until it can bisect. A reader of recent records therefore
+// does not depend on old ones, which may be in an object store that is slow or down.
+func (v *View) search(ctx context.Context, lo stream.Position, near bool, floorMs int64, reached func(*mirror.Place) bool) (best hit, _ error) {
 	if !reached(&v.copies.Last) {
 		return hit{}, nil
 	}
 	// Every record before lo falls short, and best is the first from hi on.
-	for at, hi := lo, v.copies.StoredLast+1; lo < hi; at = lo + (hi-lo)/2 {
+	end := v.copies.StoredLast + 1
+	for hi := end; lo < hi; near = false {
+		at := lo
+		if !near {
+			at = hi - min(1+2*(end-hi), (hi-lo+1)/2)
+		}
 		blocks, err := v.readStored(ctx, at, floorMs, 1, 1)
 		if err != nil {
 			return hit{}, err

@@ -100,7 +100,7 @@ func (v *View) SeekTime(ctx context.Context, ms int64) (stream.Position, error) 
 // SeekNumber returns the position of the first record whose foreign number is at least the given one, or
 // greater if after is set. Records without such a number follow all that have one.
 func (v *View) SeekNumber(ctx context.Context, number string, after bool, floorMs int64) (stream.Position, error) {
-	hit, err := v.search(ctx, 1, floorMs, func(p *mirror.Place) bool {
+	hit, err := v.search(ctx, 1, false, floorMs, func(p *mirror.Place) bool {
 		order := mirror.CompareNumbers(p.Number, number)
 		return p.Number == "" || order > 0 || order == 0 && !after
 	})

@@ -139,6 +139,7 @@ func (svc *Service) planReshard(ctx context.Context, s *metadata.Stream, c resha
 	}
 	for i := range command.Children {
 		child := &command.Children[i]
+		timeKnown := child.OpenedMs != 0
 		for _, index := range []int64{child.Parent, child.Adjacent} {
 			if index < 0 {
 				continue
@@ -150,6 +151,9 @@ func (svc *Service) planReshard(ctx context.Context, s *metadata.Stream, c resha
 			parent, _ := s.Shard(uint32(index))
 			child.CreatedSec = max(child.CreatedSec, parent.CreatedSec+1)
 			child.OpenedMs = max(child.OpenedMs, parent.OpenedMs, drained.Last.ArrivedMs)
+			if !timeKnown { // or a parent that has long been idle would expire before its readers see its end
+				child.OpenedMs = max(child.OpenedMs, drained.CompleteMs)
+			}
 		}
 		if err := checkClock(child.OpenedMs, nowMs); err != nil {
 			return nil, err
