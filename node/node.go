@@ -97,7 +97,7 @@ type Config struct {
 	// DisabledServices names the built-in services that the node does not run; see docs/operations/services.md.
 	DisabledServices []string
 
-	// Dial reaches other nodes; nil is TCP.
+	// Dial reaches other nodes and the sources of mirrors; nil is TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Truncation and Fault are for tests: see raftlog and storage.
 	Truncation raftlog.Truncation

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/delivery/reach"
 	"github.com/runnel-io/runnel/internal/domain/messaging"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/domain/unkept"
 	"github.com/runnel-io/runnel/internal/service/iamsvc"
 	"github.com/runnel-io/runnel/internal/service/keysvc"
 	"github.com/runnel-io/runnel/internal/service/logsvc"
+	"github.com/runnel-io/runnel/internal/service/mirrorsvc"
 	"github.com/runnel-io/runnel/internal/service/paramsvc"
 	"github.com/runnel-io/runnel/internal/service/stacksvc"
 	"github.com/runnel-io/runnel/service"
@@ -72,8 +74,16 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 		named(supervise.Browse, browsesvc.New(env)),
 		named(supervise.Traffic, trafficsvc.New(env, n.cfg.Broker.Quotas)),
 		named(supervise.Stacks, stacksvc.New(env, apps.Stacks)),
+		named(supervise.Mirrors, n.newMirrorService(env)),
 		named(supervise.Metrics, metricsvc.New(env, n.recorder)), // last, so that it stops first and saves while the cluster has a quorum
 	}
+}
+
+// newMirrorService gives mirrors the outbound rules and the credentials of delivery streams.
+func (n *Node) newMirrorService(env *service.Env) service.Service {
+	d := &n.cfg.Delivery
+	network := mirrorsvc.Network{Reach: reach.Policy{Local: d.Local, Roots: d.Roots}, Dial: n.cfg.Dial, AWS: d.AWS, Secrets: d.Secrets}
+	return mirrorsvc.New(env, network, func() string { return n.Addr().GRPC })
 }
 
 // queryDir returns the directory for the files of queries, or "" if the node does not use the real disk.

@@ -146,6 +146,20 @@ func Caller(ctx context.Context) (auth.Caller, bool) {
 	return auth.Caller{}, false
 }
 
+// Signer is like Caller, but also returns the valid key with which an operator has signed the call.
+func Signer(ctx context.Context) (auth.Caller, bool) {
+	c, ok := ctx.Value(callKey{}).(*call)
+	if !ok || !c.operates || !c.gate.cfg.Guard.Decides() {
+		return Caller(ctx)
+	}
+	caller := c.caller
+	method, _ := grpc.Method(ctx)
+	if c.gate.authenticate(ctx, &caller, method) != nil {
+		return auth.Caller{}, false
+	}
+	return caller, true
+}
+
 // AuditAs sets the resource that the audit log shows for the unary call that ctx belongs to.
 func AuditAs(ctx context.Context, resource string) { note(ctx, resource) }
 

@@ -51,7 +51,7 @@ func (p Policy) control(_ context.Context, _, address string, _ syscall.RawConn)
 		return err
 	}
 	if mine || !routed(a) {
-		return fmt.Errorf("delivery streams may not connect to %s: it is this machine or a local address; --delivery-local allows it", a)
+		return fmt.Errorf("delivery streams and mirrors may not connect to %s: it is this machine or a local address; --delivery-local allows it", a)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/internal/service/bucketclaim"
 	"github.com/runnel-io/runnel/internal/service/logsvc"
+	"github.com/runnel-io/runnel/internal/service/mirrorsvc"
 	"github.com/runnel-io/runnel/internal/service/stacksvc"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
@@ -52,6 +53,7 @@ func ListPaused(cfg Config) (all []health.Paused, err error) {
 	all, failure := deliverysvc.PausedByRestore(meta)
 	for _, list := range []func(func(kv.Partition) ([]kv.Item, error), string) ([]health.Paused, error){
 		functionsvc.PausedByRestore, sqlsvc.PausedByRestore, logsvc.PausedByRestore, metricsvc.PausedByRestore, stacksvc.PausedByRestore,
+		mirrorsvc.PausedByRestore,
 	} {
 		some, err := list(read, cluster)
 		all, failure = append(all, some...), errors.Join(failure, err)

@@ -30,8 +30,11 @@ func (o Owner) OwnsMetadata() bool {
 
 // OwnsGroup reports whether this node does the work for the shards of a data group.
 func (o Owner) OwnsGroup(group uint32) bool {
-	c := o.cluster()
-	return o.responsible(c, group, c.KnownLeader(group) == c.NodeID())
+	c, leads := o.cluster(), false
+	if r := c.Replica(group); r != nil {
+		leads, _ = r.Raft.Leadership()
+	}
+	return o.responsible(c, group, leads)
 }
 
 func (o Owner) responsible(c *cluster.Cluster, group uint32, leads bool) bool {
