@@ -34,6 +34,7 @@ type Config struct {
 	Format   Format
 	Skip     int64 // records at the start of the input that are left out
 	Key      Keyer
+	Exported bool // each line is a mirror.ExportedRecord, and Key is not used
 	Sender   Sender
 	MaxBytes int  // of a record, data and key
 	SkipBad  bool // go on after a line that cannot be sent
@@ -102,7 +103,11 @@ func (f *Feed) Run(ctx context.Context) (Summary, error) {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 	f.stop = stop
-	err := f.pump(reading, Batches(reading, f.cfg.Input, f.cfg.Format, f.cfg.MaxBytes, f.cfg.Skip))
+	lineBytes := f.cfg.MaxBytes
+	if f.cfg.Exported {
+		lineBytes *= 2 // for Base64 and the other members
+	}
+	err := f.pump(reading, Batches(reading, f.cfg.Input, f.cfg.Format, lineBytes, f.cfg.Skip))
 	flushing, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	if f.cfg.GraceAfterStop > 0 {
@@ -179,7 +184,11 @@ func (f *Feed) one(ctx context.Context, in Record) error {
 	f.mu.Lock()
 	f.sum.Read = max(in.Line, in.LastLine)
 	f.mu.Unlock()
-	r := in.withKey(f.cfg.Key, f.cfg.MaxBytes)
+	key := f.cfg.Key
+	if f.cfg.Exported && in.Err == nil {
+		key = in.unwrapExported()
+	}
+	r := in.withKey(key, f.cfg.MaxBytes)
 	if in.Err != nil {
 		if !f.cfg.SkipBad {
 			return in.Err

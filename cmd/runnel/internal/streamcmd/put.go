@@ -29,6 +29,7 @@ type put struct {
 	keyField string
 	random   bool
 	skipBad  bool
+	exported bool
 	input    feed.Input
 }
 
@@ -40,6 +41,7 @@ func Put(std cli.Stdio) *cobra.Command {
 	s.Add(config.Setting{Name: "partition-key", Usage: "use this partition `KEY` for all records, which sends them to one shard in order", Parse: cli.AnyText(&p.key)})
 	s.Add(config.Setting{Name: "key-field", Usage: "take each record's partition key from this `JSONPATH`, e.g. id or $.user.id", Parse: cli.AnyText(&p.keyField)})
 	s.AddSwitch("random-key", "give each record a random partition key", &p.random)
+	s.AddSwitch("exported", `the input is a file that "runnel mirror reverse" has exported; keep its partition keys and data`, &p.exported)
 	s.AddSwitch("skip-bad", "report and skip invalid or oversized records instead of stopping", &p.skipBad)
 	p.input.Add(s)
 	s.Check(p.oneKey)
@@ -82,6 +84,12 @@ func (p *put) oneKey() error {
 		if chosen {
 			n++
 		}
+	}
+	if p.exported {
+		if n > 0 {
+			return errors.New("--exported takes the partition keys from the file; omit --partition-key, --key-field and --random-key")
+		}
+		return nil
 	}
 	switch n {
 	case 0:
@@ -127,7 +135,7 @@ func (p *put) run(ctx context.Context, c *client.Client, args []string) error {
 		return err
 	}
 	f := feed.New(feed.Config{
-		Input: input, Format: format, Skip: int64(p.input.Skip), Key: key, Sender: sender{prod}, MaxBytes: info.MaxRecordBytes,
+		Input: input, Format: format, Skip: int64(p.input.Skip), Key: key, Exported: p.exported, Sender: sender{prod}, MaxBytes: info.MaxRecordBytes,
 		SkipBad: p.skipBad, OnSkip: p.skipped, GraceAfterStop: graceAfterStop,
 	})
 	begun := time.Now()
