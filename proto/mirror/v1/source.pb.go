@@ -740,7 +740,9 @@ type Expired struct {
 	// False if there may have been none.
 	Certain bool `protobuf:"varint,1,opt,name=certain,proto3" json:"certain,omitempty"`
 	// All of them arrived before this time.
-	BeforeMs      int64 `protobuf:"varint,2,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"`
+	BeforeMs int64 `protobuf:"varint,2,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"`
+	// The time of the read.
+	NowMs         int64 `protobuf:"varint,3,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -785,6 +787,13 @@ func (x *Expired) GetCertain() bool {
 func (x *Expired) GetBeforeMs() int64 {
 	if x != nil {
 		return x.BeforeMs
+	}
+	return 0
+}
+
+func (x *Expired) GetNowMs() int64 {
+	if x != nil {
+		return x.NowMs
 	}
 	return 0
 }
@@ -1323,10 +1332,11 @@ const file_mirror_v1_source_proto_rawDesc = "" +
 	"\x05ended\x18\b \x01(\bR\x05ended\x123\n" +
 	"\aexpired\x18\t \x01(\v2\x19.runnel.mirror.v1.ExpiredR\aexpired\x12\x18\n" +
 	"\arecords\x18\n" +
-	" \x01(\rR\arecords\"@\n" +
+	" \x01(\rR\arecords\"W\n" +
 	"\aExpired\x12\x18\n" +
 	"\acertain\x18\x01 \x01(\bR\acertain\x12\x1b\n" +
-	"\tbefore_ms\x18\x02 \x01(\x03R\bbeforeMs\"\x84\x01\n" +
+	"\tbefore_ms\x18\x02 \x01(\x03R\bbeforeMs\x12\x15\n" +
+	"\x06now_ms\x18\x03 \x01(\x03R\x05nowMs\"\x84\x01\n" +
 	"\fWatchRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +
 	"\bidentity\x18\x02 \x01(\tR\bidentity\x12(\n" +

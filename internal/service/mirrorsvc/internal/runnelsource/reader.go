@@ -284,7 +284,7 @@ func (r *reader) gap(expired *mirrorv1.Expired, records []mirror.Record) *mirror
 		return gap
 	}
 	// This is the first read of the shard, which may have had expired records from the start.
-	if gap.Before.ArrivedMs < r.oldestMs+startGraceMs || time.Now().UnixMilli() < r.source.createdMs+startGraceMs {
+	if gap.Before.ArrivedMs < r.oldestMs+startGraceMs || expired.GetNowMs() < r.source.createdMs+startGraceMs {
 		return nil
 	}
 	gap.Certain = gap.Certain && (len(records) == 0 || r.shard.OpenedMs >= r.oldestMs)

@@ -132,7 +132,7 @@ func (c *cursor) read(ctx context.Context, credit int, withCount bool) (*mirrorv
 	}
 	resp.Next, resp.UnreadSinceMs = uint64(c.at.Next), c.unreadSinceMs
 	if part.Expired.Next != 0 {
-		resp.Expired = &mirrorv1.Expired{Certain: part.Expired.Certain, BeforeMs: nowMs}
+		resp.Expired = &mirrorv1.Expired{Certain: part.Expired.Certain, BeforeMs: nowMs, NowMs: nowMs}
 		if len(blocks) == 0 { // the shard's last record is among them, unless another has just arrived
 			if last, err := c.broker.Mirrors().Progress(ctx, c.at.Shard.Stream, c.at.Shard.Index); err == nil && len(last) == 1 {
 				resp.Expired.BeforeMs = last[0].Last.ArrivedMs + 1
@@ -218,11 +218,12 @@ func (c *cursor) explainMissingShard(ctx context.Context) (*mirrorv1.ReadRespons
 	if !ok {
 		return nil, errRecreated(c.first)
 	}
-	horizonMs := s.HorizonMs(c.broker.Cluster().NowMs())
+	nowMs := c.broker.Cluster().NowMs()
+	horizonMs := s.HorizonMs(nowMs)
 	if shard, known := s.Shard(index); known && (shard.ClosedMs == 0 || shard.ClosedMs >= horizonMs) {
 		return nil, stream.Errorf(stream.CodeUnavailable, "%s of stream %s is not ready", stream.ShardName(index), c.first.GetStream())
 	}
-	return &mirrorv1.ReadResponse{Next: uint64(c.at.Next), Ended: true, Expired: &mirrorv1.Expired{BeforeMs: horizonMs}}, nil
+	return &mirrorv1.ReadResponse{Next: uint64(c.at.Next), Ended: true, Expired: &mirrorv1.Expired{BeforeMs: horizonMs, NowMs: nowMs}}, nil
 }
 
 func (c *cursor) diverged(problem string) error {
