@@ -40,7 +40,7 @@ RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' 
 faults cluster growth bench-growth tier delivery sql-kills queue-kills trigger-kills query-kills bench-query delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
 
 .PHONY: build run demo test test-integration test-all test-changed test-parts test-full test-real test-release test-drift race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster tier delivery sql-kills delivery-java torture ci tools clean planted \
-	growth bench-growth bench-sql bench-queue queue-kills trigger-kills query-kills bench-query image-duckdb image dist test-package test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
+	growth bench-growth bench-sql bench-queue bench-mirror queue-kills trigger-kills query-kills bench-query image-duckdb image dist test-package test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
 
 build: ## the one binary, as it ships
 	CGO_ENABLED=0 $(GO) build $(SHIPPED) -ldflags "$(LDFLAGS)" -o bin/runnel ./cmd/runnel
@@ -215,6 +215,10 @@ bench-queue: build ## queues beside a JetStream work queue, and their latency at
 	GO="$(GO)" bench/peers/install.sh nats-server
 	$(GO) -C bench/peers build -trimpath -o $(CURDIR)/bin/peers/peers .
 	bin/peers/peers -only queue-10,queue-100,queue-latency -rounds 3 -warm 1s -length 3s
+
+bench-mirror: build ## mirrors beside puts and MirrorMaker 2, over a distance, their lag and their memory
+	GO="$(GO)" bench/peers/install.sh
+	$(GO) -C bench/peers test -exec $(CURDIR)/.ci/isolated -run '^$$' -bench Mirror -benchtime 1x
 
 bench-sql: build ## streaming SQL beside embedded Flink
 	test/real/flink/install.sh

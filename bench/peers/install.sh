@@ -37,4 +37,5 @@ fi
 
 fetch benthos $here/benthos/go.mod env CGO_ENABLED=0 "${GO:-go}" -C $here/benthos build -trimpath -o "$into/benthos" .
 fetch kafka $here/kafka/pom.xml mvn -q -B -ntp -f $here/kafka/pom.xml dependency:copy-dependencies "-DoutputDirectory=$into/kafka"
+fetch mirrormaker $here/mirrormaker/pom.xml mvn -q -B -ntp -f $here/mirrormaker/pom.xml dependency:copy-dependencies "-DoutputDirectory=$into/mirrormaker"
 fetch npm $here/npm/package-lock.json kinesalite

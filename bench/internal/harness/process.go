@@ -153,6 +153,14 @@ func (s Servers) Stop() error {
 	return nil
 }
 
+// Signal sends a signal to every server.
+func (s Servers) Signal(signal os.Signal) (err error) {
+	for _, p := range s {
+		err = errors.Join(err, p.cmd.Process.Signal(signal))
+	}
+	return err
+}
+
 // Kill ends the servers that are still running. It is faster than Stop, because the members of a
 // cluster try to hand their work over before they stop.
 func (s Servers) Kill() {
