@@ -139,11 +139,16 @@ func (c *cursor) read(ctx context.Context, credit int, withCount bool) (*mirrorv
 			}
 		}
 	}
+	if withCount && resp.GetBehindMs() > 0 {
+		ctx, cancel := context.WithTimeout(ctx, countTimeout)
+		defer cancel()
+		resp.BehindRecords, _ = c.broker.CountUnread(ctx, c.at) // the records matter more than their number
+	}
 	return resp, blocks, nil
 }
 
 func (c *cursor) readPart(ctx context.Context, at broker.Place, unreadSinceMs int64, maxBytes int) (broker.Part, error) {
-	part, err := c.broker.ReadUnread(ctx, at, 0, unreadSinceMs, maxBytes)
+	part, err := c.broker.ReadStored(ctx, at, unreadSinceMs, maxBytes)
 	switch createdSec := c.first.GetStart().GetCreatedSec(); {
 	case err != nil:
 	case createdSec != 0 && createdSec != part.Shard.Start.CreatedSec:
