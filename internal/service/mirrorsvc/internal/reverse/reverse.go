@@ -56,7 +56,7 @@ type reversal struct {
 	Config
 	name          string
 	local, remote mirror.Local
-	removed       bool // by an earlier call; the fields below are then unset
+	removed       bool // by an earlier call, or it never existed here; the fields below are then unset
 	snapshot      []byte
 	// By shard, the last record here, and the last that the new primary has copied.
 	last, copied map[uint32]stream.Position
@@ -112,13 +112,13 @@ func inspect(ctx context.Context, cfg Config, local, remote string) (r *reversal
 	copying := r.local.Role.State == mirror.Copying
 	r.removed = err != nil || copying && r.local.Role.Source == r.remote.Identity
 	switch {
-	case !r.remote.Role.Copied() || !r.removed && r.remote.Role.Source != r.local.Identity:
+	case r.removed:
+		return r, nil
+	case r.remote.Role.Source != r.local.Identity:
 		return nil, stream.Errorf(stream.CodeInvalidArgument,
 			"stream %s of the other cluster was not copied from this cluster's stream over gRPC, so it cannot replace it; run the command on the former primary", remote)
 	case r.remote.Role.State != mirror.Writable:
 		return nil, stream.Errorf(stream.CodeInUse, "stream %s of the other cluster is not writable; promote its mirror first", remote)
-	case r.removed:
-		return r, nil
 	case copying:
 		return nil, stream.Errorf(stream.CodeInUse, "stream %s is still being copied from a third cluster; promote its mirror first", local)
 	}
