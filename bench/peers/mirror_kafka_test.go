@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/runnel-io/runnel/bench/internal/harness"
-	"github.com/runnel-io/runnel/client"
 )
 
 // mirrorMakerConfig has the usual tuning for throughput: a task for each partition, large batches and fetches,
