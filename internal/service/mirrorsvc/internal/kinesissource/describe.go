@@ -80,7 +80,7 @@ func (r *remote) describe(ctx context.Context, before *summary) (mirror.Stream, 
 	if err != nil {
 		return d, unavailable("the source has stream %s, but %v", r.name, err)
 	}
-	if d.Shards, err = resolveShards(listed, s.hasRunnelNumbers()); err != nil {
+	if d.Shards, err = resolveShards(listed, s.isRunnel()); err != nil {
 		return d, stream.Errorf(stream.CodeOf(err), "cannot copy stream %s: %w", r.name, err)
 	}
 	s.settings(&d)

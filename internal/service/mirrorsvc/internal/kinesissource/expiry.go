@@ -21,7 +21,6 @@ type expiry struct {
 	mirrorCreatedMs int64
 	openedMs        int64 // of the shard
 	readToMs        int64 // every record that arrived earlier has been read; 0 if unknown
-	awaitingRepeat  bool  // the feed has restarted, and has returned only empty batches since
 	hadRecords      bool  // the last page did
 	started         bool
 }
@@ -36,9 +35,9 @@ func (e *expiry) check(t *target, after mirror.Place, page *mirror.Page, restart
 		e.readToMs = e.openedMs
 	}
 	e.started, e.hadRecords = true, len(page.Records) > 0
-	missing := (e.awaitingRepeat || restarted) && !repeated
-	if e.awaitingRepeat = missing && !e.hadRecords && !page.CaughtUp; e.awaitingRepeat {
-		return nil
+	missing := restarted && !repeated
+	if missing && !e.hadRecords && !page.CaughtUp {
+		return nil // it may still come
 	}
 
 	horizonMs := t.horizonMs(t.current.RetentionPeriodHours)

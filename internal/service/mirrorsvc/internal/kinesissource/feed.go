@@ -89,7 +89,7 @@ type batch struct {
 	ChildShards                                   []struct{}
 
 	bytes     int       // of keys and data
-	restarted bool      // it is the first since the feed started at target.last
+	restarted bool      // the feed started at target.last, and every batch since was scanning
 	full      bool      // it has as many records as were asked for
 	asked     time.Time // the source made it after this time; zero if that is unknown
 }
@@ -118,6 +118,9 @@ func decodeBatch(body []byte) (*batch, error) {
 }
 
 func (b *batch) ended() bool { return b.NextShardIterator == "" && b.ContinuationSequenceNumber == "" }
+
+// scanning reports whether b is one of the empty batches that AWS returns on its way to a record.
+func (b *batch) scanning() bool { return len(b.Records) == 0 && !b.caughtUp() }
 
 // caughtUp does not trust MillisBehindLatest in a full batch. It is always 0 from kinesalite, and it is 0
 // from others if the next record arrived in the same millisecond.

@@ -28,7 +28,7 @@ type poller struct {
 	*target
 	share     float64
 	iterator  string
-	restarted bool // iterator is at target.last
+	restarted bool // the next record is target.last, unless it has expired
 	limit     int
 	idleUntil time.Time
 }
@@ -78,7 +78,8 @@ func (p *poller) advance(ctx context.Context, b *batch) (*batch, error) {
 	if p.last == "" && len(b.Records) == 0 && !b.ended() && p.current.mayBeKinesalite() {
 		return p.awaitFirstRecord(ctx, b)
 	}
-	b.restarted, p.restarted, p.iterator = p.restarted, false, b.NextShardIterator
+	b.restarted, p.iterator = p.restarted, b.NextShardIterator
+	p.restarted = b.scanning() && p.restarted
 	return b, nil
 }
 

@@ -66,18 +66,15 @@ type summary struct {
 	WarmThroughput             struct{ TargetMiBps uint32 }
 	RecordDistributionStrategy string
 	ConsumerCount              *int
-
-	// Only Runnel sends these.
-	QueueCount             *int
-	ForeignSequenceNumbers bool
+	QueueCount                 *int
 }
 
 func (s *summary) identity() string {
 	return fmt.Sprintf("%s@%d", s.StreamARN, s.StreamCreationTimestamp.ms())
 }
 
-// hasRunnelNumbers reports whether the stream's sequence numbers were issued by a Runnel.
-func (s *summary) hasRunnelNumbers() bool { return s.QueueCount != nil && !s.ForeignSequenceNumbers }
+// isRunnel recognizes a Runnel by a member that only it sends.
+func (s *summary) isRunnel() bool { return s.QueueCount != nil }
 
 // mayBeKinesalite reports whether the source is older than stream modes, as kinesalite is.
 func (s *summary) mayBeKinesalite() bool { return s.StreamModeDetails.StreamMode == "" }

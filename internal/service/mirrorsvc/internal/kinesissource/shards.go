@@ -13,10 +13,13 @@ import (
 type listedShard struct {
 	ShardID, ParentShardID, AdjacentParentShardID string
 	HashKeyRange                                  struct{ StartingHashKey, EndingHashKey string }
-	SequenceNumberRange                           struct{ StartingSequenceNumber, EndingSequenceNumber string }
+	SequenceNumberRange                           struct {
+		StartingSequenceNumber, EndingSequenceNumber string
+		ForeignSequenceNumbers                       bool // a Runnel has copied the shard from another Kinesis
+	}
 }
 
-// listShards returns the current shards by index, with their foreign numbers. Callers must not modify them.
+// listShards returns the current shards by index, before resolveShards. Callers must not modify them.
 func (r *remote) listShards(ctx context.Context) ([]mirror.Shard, error) {
 	return r.shardLists.get(ctx, fresh, func() (shards []mirror.Shard, _ error) {
 		in := input{"StreamName": r.name}
@@ -66,6 +69,9 @@ func (l listedShard) parse() (s mirror.Shard, ok bool) {
 		Range:       stream.HashRange{Start: key(l.HashKeyRange.StartingHashKey), End: key(l.HashKeyRange.EndingHashKey)},
 		StartNumber: numbers.StartingSequenceNumber, EndNumber: numbers.EndingSequenceNumber, Closed: numbers.EndingSequenceNumber != "",
 	}
+	if !numbers.ForeignSequenceNumbers {
+		s.CreatedSec, _ = mirror.NumberTimes(s.StartNumber)
+	}
 	if s.StartNumber == "1" {
 		s.StartNumber = "0" // moto changes it from 0 to 1 with the shard's first record
 	}
@@ -82,7 +88,8 @@ func findShard(shards []mirror.Shard, index int64) (mirror.Shard, bool) {
 }
 
 // resolveShards checks that the shards fit together, and adds what their sequence numbers tell.
-func resolveShards(listed []mirror.Shard, runnelNumbers bool) (_ []mirror.Shard, err error) {
+// A shard that a Runnel has numbered keeps its CreatedSec, and any other its foreign numbers.
+func resolveShards(listed []mirror.Shard, runnel bool) (_ []mirror.Shard, err error) {
 	shards := slices.Clone(listed)
 	for i := range shards {
 		s := &shards[i]
@@ -92,12 +99,10 @@ func resolveShards(listed []mirror.Shard, runnelNumbers bool) (_ []mirror.Shard,
 		if s.OpenedMs, err = openedMs(listed, s); err != nil {
 			return nil, err
 		}
-		if runnelNumbers {
-			start, err := stream.ParseSequence(s.StartNumber)
-			if err != nil || start != stream.StartingSequence(start.CreatedSec, s.Index) {
-				return nil, invalid("the source is a Runnel, but %s starts at the foreign number %s", stream.ShardName(s.Index), s.StartNumber)
-			}
-			s.CreatedSec, s.StartNumber, s.EndNumber = start.CreatedSec, "", ""
+		if !runnel {
+			s.CreatedSec = 0
+		} else if s.CreatedSec != 0 {
+			s.StartNumber, s.EndNumber = "", ""
 		}
 	}
 	if !coverAllKeys(shards) {

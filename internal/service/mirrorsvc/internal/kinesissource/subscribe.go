@@ -25,6 +25,7 @@ type subscriber struct {
 	events       io.ReadCloser // nil between subscriptions
 	cancel       context.CancelFunc
 	continuation string
+	restarted    bool // as in batch
 }
 
 // rewind does nothing, because a new subscription can cost five seconds.
@@ -71,6 +72,7 @@ func (s *subscriber) subscribe(ctx context.Context) error {
 		position = input{"Type": "AFTER_SEQUENCE_NUMBER", "SequenceNumber": s.continuation}
 	} else if s.last != "" {
 		position = input{"Type": "AT_SEQUENCE_NUMBER", "SequenceNumber": s.last}
+		s.restarted = true
 	}
 	in := input{"ConsumerARN": arn, "ShardId": stream.ShardName(s.shard.Index), "StartingPosition": position}
 	return s.source.pacer.do(ctx, s.quota("SubscribeToShard"), subscribeInterval, func() error {
@@ -113,7 +115,8 @@ func (s *subscriber) receive(ctx context.Context) (*batch, error) {
 		if waited > 10*time.Millisecond { // otherwise it may have been in a buffer for any time
 			b.asked = asked
 		}
-		b.restarted, s.continuation = s.continuation == "" && s.last != "", b.ContinuationSequenceNumber
+		b.restarted, s.continuation = s.restarted, b.ContinuationSequenceNumber
+		s.restarted = b.scanning() && s.restarted
 		return b, nil
 	}
 }
