@@ -27,6 +27,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination/splunk"
 	"github.com/runnel-io/runnel/delivery/destination/streams"
 	"github.com/runnel-io/runnel/delivery/function"
+	"github.com/runnel-io/runnel/delivery/internal/kinesisput"
 	"github.com/runnel-io/runnel/delivery/internal/warehouse"
 	"github.com/runnel-io/runnel/delivery/objectname"
 	"github.com/runnel-io/runnel/delivery/processing"
@@ -174,6 +175,10 @@ func (p *Places) destination(r *delivery.Route, s *delivery.Stream, version int,
 		}
 	case *definition.Stream:
 		r.Kind, r.Retry = streams.Kind, to.Retry()
+		if to.HasURL() {
+			r.To, r.Patience = p.kinesis(s, to), kinesisput.Timeout
+			break
+		}
 		var c *client.Client
 		if c, err = p.cluster(to); err == nil {
 			r.To, r.Close = streams.New(c, to.Name), func() { _ = c.Close() } // nothing is lost with it

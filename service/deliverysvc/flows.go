@@ -3,11 +3,13 @@ package deliverysvc
 import (
 	"context"
 	"net"
+	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/domain/logsink"
 )
 
@@ -43,13 +45,17 @@ func (s *Service) outputsOf(arn string, d *definition.Definition) []string {
 		}
 	}
 	if d.Stream != nil && s.mayBeThisCluster(d.Stream.Endpoint) {
-		to = append(to, s.env.Home.ARN(d.Stream.Name))
+		owner, _, _ := awsarn.Parse(arn, "firehose", "deliverystream/")
+		to = append(to, s.targetARN(owner.Region, d.Stream))
 	}
 	return to
 }
 
 func (s *Service) mayBeThisCluster(endpoint string) bool {
 	host, _, _ := net.SplitHostPort(endpoint)
+	if u, err := url.Parse(endpoint); err == nil && u.Host != "" {
+		host, endpoint = u.Hostname(), u.Host
+	}
 	return host == "localhost" || net.ParseIP(host).IsLoopback() ||
-		slices.ContainsFunc(s.broker.Topology().Nodes, func(n metadata.Node) bool { return n.GRPC == endpoint })
+		slices.ContainsFunc(s.broker.Topology().Nodes, func(n metadata.Node) bool { return n.GRPC == endpoint || n.HTTP == endpoint })
 }

@@ -12,20 +12,21 @@ import (
 // authorizeUse returns an error unless the caller may use the functions and the destination stream
 // that d names. name is the delivery stream's full name.
 func (s *Service) authorizeUse(name string, d *definition.Definition, authorize deny.Authorize) error {
-	return cmp.Or(s.checkStream(d.Stream, authorize), s.checkInvocations(name, d, authorize), s.authorizeFunctions(name, d, authorize))
+	return cmp.Or(s.checkStream(name, d.Stream, authorize), s.checkInvocations(name, d, authorize), s.authorizeFunctions(name, d, authorize))
 }
 
 // checkStream returns an error if the destination is a stream of this cluster that the caller is denied.
 // Delivery writes with the stored key, which an update keeps although the caller may not know its
 // secret. A node has many addresses, so that key is also what identifies this cluster.
-func (s *Service) checkStream(to *definition.Stream, authorize deny.Authorize) error {
+func (s *Service) checkStream(name string, to *definition.Stream, authorize deny.Authorize) error {
 	if to == nil {
 		return nil
 	}
 	if _, ours := s.broker.Key(to.KeyID); !ours {
 		return nil
 	}
-	return deny.Check(authorize, s.env.Home.ARN(to.Name), "kinesis:PutRecords", "kinesis:PutRecord")
+	owner, _ := s.env.Home.Split(name)
+	return deny.Check(authorize, s.targetARN(owner.Region, to), "kinesis:PutRecords", "kinesis:PutRecord")
 }
 
 // checkInvocations covers the functions that need no Allow: the operator's, and those not uploaded yet.

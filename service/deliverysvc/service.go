@@ -181,6 +181,9 @@ func (s *Service) Admit(name string, d *definition.Definition) error {
 	if err := s.acceptKey(context.Background(), name, d); err != nil {
 		return err
 	}
+	if err := s.acceptURL(context.Background(), d); err != nil {
+		return err
+	}
 	return s.claimBuckets(name, d)
 }
 

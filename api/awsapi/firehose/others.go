@@ -67,7 +67,7 @@ func isStream(d *definition.Definition) bool { return d.Stream != nil }
 
 func streamMembers(update bool) []shape.Member {
 	return append([]shape.Member{
-		demand(update)("Endpoint", anyText, "host:port of the target cluster's gRPC API"),
+		demand(update)("Endpoint", anyText, "host:port of the target cluster's gRPC API, or the URL of a Kinesis endpoint"),
 		demand(update)("StreamName", anyText, "the target stream"),
 		shapes.Optional("TLS", boolean, "connect with TLS, using the certificate authorities that the node trusts"),
 		shapes.Optional("AccessKeyId", anyText, "an access key of the target cluster"),
