@@ -153,8 +153,8 @@ var parts = []part{
 	},
 	{
 		name: "mirror", about: "mirrors between clusters under kills, partitions and reshards; their runbooks",
-		command:  "RUNNEL_FULL=1 .ci/isolated .ci/unskipped go test -tags grpcnotrace,faults -count=1 -timeout 30m -v $PACKAGES",
-		packages: []string{"test/mirror"}, server: everyService, files: []string{"docs/mirrors"},
+		command:  "test/mirror/install.sh; RUNNEL_FULL=1 .ci/isolated .ci/unskipped go test -tags grpcnotrace,faults -count=1 -timeout 30m -v $PACKAGES",
+		packages: []string{"test/mirror"}, server: everyService, files: append(clientFiles("kcl", "flink"), "docs/mirrors", "bench/peers/npm"),
 	},
 	{
 		name: "growth", about: "three nodes grow to six and shrink again, with boto3, the Kinesis Client Library and services attached",

@@ -11,6 +11,9 @@ import software.amazon.kinesis.processor.ShardRecordProcessor;
 
 /** Prints each record, and checkpoints after each batch. */
 final class Processor implements ShardRecordProcessor {
+  /** If set, only records that end with this text are checkpointed. */
+  private static final String MARK = System.getProperty("checkpointMark");
+
   private final UUID id = UUID.randomUUID();
 
   @Override
@@ -20,8 +23,20 @@ final class Processor implements ShardRecordProcessor {
 
   @Override
   public void processRecords(ProcessRecordsInput input) {
-    input.records().forEach(r -> System.out.println("record " + id + " " + StandardCharsets.UTF_8.decode(r.data())));
-    checkpoint(input.checkpointer());
+    for (var r : input.records()) {
+      String data = StandardCharsets.UTF_8.decode(r.data()).toString();
+      System.out.println("record " + id + " " + data);
+      if (MARK != null && data.endsWith(MARK)) {
+        try {
+          input.checkpointer().checkpoint(r.sequenceNumber(), r.subSequenceNumber());
+        } catch (KinesisClientLibException e) {
+          throw new IllegalStateException(e);
+        }
+      }
+    }
+    if (MARK == null) {
+      checkpoint(input.checkpointer());
+    }
   }
 
   @Override

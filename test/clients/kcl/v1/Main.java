@@ -35,6 +35,9 @@ public final class Main {
   }
 
   private static final class Processor implements IRecordProcessor {
+    /** If set, only records that end with this text are checkpointed. */
+    private static final String MARK = System.getProperty("checkpointMark");
+
     private final UUID id = UUID.randomUUID();
 
     @Override
@@ -44,8 +47,20 @@ public final class Main {
 
     @Override
     public void processRecords(ProcessRecordsInput input) {
-      input.getRecords().forEach(r -> System.out.println("record " + id + " " + StandardCharsets.UTF_8.decode(r.getData())));
-      checkpoint(input.getCheckpointer());
+      for (var r : input.getRecords()) {
+        String data = StandardCharsets.UTF_8.decode(r.getData()).toString();
+        System.out.println("record " + id + " " + data);
+        if (MARK != null && data.endsWith(MARK)) {
+          try {
+            input.getCheckpointer().checkpoint(r);
+          } catch (KinesisClientLibException e) {
+            throw new IllegalStateException(e);
+          }
+        }
+      }
+      if (MARK == null) {
+        checkpoint(input.getCheckpointer());
+      }
     }
 
     @Override

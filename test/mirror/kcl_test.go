@@ -1,0 +1,123 @@
+//go:build faults
+
+package mirror
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/kinesis"
+
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/client/packing"
+	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/testkit/processes"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
+)
+
+// The hashes of these keys are in the lower and the upper half of the range.
+var kclKeys = []string{"a", "b"}
+
+// checkpointed is the only record of each key at which workers checkpoint. It is inside an aggregate.
+const checkpointed = 24
+
+func TestKCLApplicationMoves(t *testing.T) {
+	for name, c := range map[string]struct {
+		library, resume      string
+		multiStream, release bool
+	}{
+		"KCL 1":              {library: "v1", resume: "POLLING"},
+		"KCL 2 multi-stream": {library: "v2", resume: "POLLING", multiStream: true},
+		"KCL 3":              {library: "v3", resume: "FANOUT"},
+		"KCL 3 from f15e0d6": {library: "v3", resume: "POLLING", release: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var source, tables *foreign
+			if c.release {
+				source = startRelease(t)
+				tables = source
+				source.create(1)
+				putAggregates(t, source.Client, 0, 10)
+				source.split(0, eighth(4))
+			} else {
+				source, tables = startKinesalite(t), startMoto(t)
+				source.create(2)
+				putAggregates(t, source.Client, 0, 10)
+			}
+			putAggregates(t, source.Client, 10, 40)
+			gateway := startGateway(t, map[string]string{"Kinesis": source.addr, "DynamoDB": tables.addr})
+			worker := startWorker(t, c.library, c.multiStream, "http://"+gateway, "orders", "old", "POLLING")
+			target := startSite(t, 1)
+			expectProcessed(t, worker, 0, 40)
+			target.run("mirror create move --stream orders --lease-table orders --from " + source.url() + " --lease-endpoint " + tables.url())
+			worker.Kill() // It still owns its leases.
+
+			putAggregates(t, source.Client, 40, 60)
+			target.run("mirror promote move --quiet-for 2s")
+			putAggregates(t, target.kinesis(), 60, 80)
+			worker = startWorker(t, c.library, c.multiStream, target.Cluster[0].URL(), "orders", "new", c.resume)
+			expectProcessed(t, worker, checkpointed+1, 80)
+		})
+	}
+}
+
+func kclRecord(key string, n int) string { return fmt.Sprintf("%s-%d", key, n) }
+
+// putAggregates puts the records from first up to end for each key, ten in each aggregate.
+func putAggregates(t testing.TB, c *kinesis.Client, first, end int) {
+	t.Helper()
+	for ; first < end; first += 10 {
+		for _, key := range kclKeys {
+			var records []client.Record
+			for n := range 10 {
+				records = append(records, client.Record{PartitionKey: key, Data: []byte(kclRecord(key, first+n))})
+			}
+			_, err := c.PutRecord(t.Context(), &kinesis.PutRecordInput{StreamName: orders, PartitionKey: &key, Data: packing.Join(records)})
+			must(t, err)
+		}
+	}
+}
+
+// startWorker starts a worker of test/clients/kcl.
+func startWorker(t testing.TB, library string, multiStream bool, args ...string) *processes.Process {
+	dir, java := installed(t, "clients/kcl-"+library), thirdParty("java")
+	// A worker stops when its input ends, which a pipe that is also open for writing never does.
+	java.Wrapper = []string{"sh", "-c", `mkfifo "$0/input" && exec "$@" <>"$0/input"`, t.TempDir()}
+	return java.Spawn(t, append([]string{
+		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", dir + "/classes:" + dir + "/jars/*",
+		fmt.Sprint("-DcheckpointMark=", kclRecord("", checkpointed)), fmt.Sprint("-DmultiStream=", multiStream), "Main",
+	}, args...)...)
+}
+
+var recordEvent = regexp.MustCompile(`(?m)^record \S+ (\S+)\n`)
+
+// expectProcessed checks that a worker gets exactly the records from first up to end of each key, in order.
+func expectProcessed(t testing.TB, worker *processes.Process, first, end int) {
+	t.Helper()
+	for _, key := range kclKeys {
+		var got, want []string
+		for n := first; n < end; n++ {
+			want = append(want, kclRecord(key, n))
+		}
+		testenv.Within(t, 2*timeout, "the worker reaches the last record", func() error {
+			got = nil
+			for _, event := range recordEvent.FindAllStringSubmatch(worker.Log(), -1) {
+				if strings.HasPrefix(event[1], key) {
+					got = append(got, event[1])
+				}
+			}
+			if !slices.Contains(got, want[len(want)-1]) && worker.Running() {
+				retry.Sleep(t.Context(), 500*time.Millisecond)
+				return fmt.Errorf("it has processed %v", got)
+			}
+			return nil
+		})
+		if !slices.Equal(got, want) {
+			t.Fatalf("the worker processed %v, want %v", got, want)
+		}
+	}
+}
