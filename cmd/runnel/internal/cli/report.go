@@ -23,7 +23,8 @@ func (i *Interrupted) Error() string { return "stopped by " + i.Signal.String() 
 // Report prints the error of a command with its hint, and returns the exit code.
 func Report(w io.Writer, cmd *cobra.Command, err error) int {
 	code, hint := Classify(cmd, err)
-	if wrong := wrongEndpointHint(err); wrong != "" && cmd.Flags().Lookup("endpoint") != nil {
+	// A node that rejects an argument, such as the address of a mirror's source, has been reached.
+	if wrong := wrongEndpointHint(err); wrong != "" && code != ExitUsage && cmd.Flags().Lookup("endpoint") != nil {
 		hint = wrong
 	}
 	if text := err.Error(); text != "" {

@@ -73,8 +73,6 @@ start it here. The exit code is 8 if a table was not copied, or a checkpoint wai
 		switch {
 		case err != nil:
 			return err
-		case len(resp.GetTables()) == 0:
-			return cli.Usage("mirror %s was created without --lease-table", c.name)
 		case c.JSON():
 			err = cli.PrintJSON(c.Out, remote.Views(resp.GetTables(), view))
 		default:

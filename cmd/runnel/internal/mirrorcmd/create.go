@@ -29,9 +29,9 @@ The nodes connect to the source, not this command. They use --secret or else the
 	readShareFlag(cmd, spec)
 	f := cmd.Flags()
 	f.BoolVar(&spec.FanOut, "fan-out", false, "read a Kinesis source with enhanced fan-out, which takes nothing from its other readers")
-	f.StringSliceVar(&spec.LeaseTables, "lease-table", nil, "comma-separated `NAMES` of KCL lease tables to copy")
+	f.StringSliceVar(&spec.LeaseTables, "lease-table", nil, "comma-separated `NAMES` of KCL lease tables to copy; write TABLE=STREAM for a single-stream table if the mirror has several streams")
 	f.StringVar(&spec.LeaseEndpoint, "lease-endpoint", "", "`URL` of the DynamoDB endpoint that has the lease tables (default: derived from --from)")
-	return c.bind(cmd, func(ctx context.Context) error {
+	return c.bindNew(cmd, func(ctx context.Context) error {
 		if err := c.completeSpec(cmd, spec); err != nil {
 			return err
 		}
@@ -97,8 +97,13 @@ func sourceFlags(cmd *cobra.Command) *runnelv1.MirrorSpec {
 	f.StringSliceVar(&spec.Streams, "stream", nil, "comma-separated `NAMES` of streams at the source, in which * stands for any text; may be repeated")
 	f.StringVar(&spec.SourceRegion, "source-region", "", "`NAME` of the region at the source (default: the one in an AWS host name, a Runnel's own, or else --region)")
 	f.StringVar(&spec.Account, "for-account", "", "`ID` of the account that owns the copies (default: the cluster's account)")
-	cli.SetHint(cmd, stream.CodeNotFound, "Check --stream and --source-region, and the account of the credentials for the source.")
 	return spec
+}
+
+// bindNew is bind for a command that creates its mirror, so that only a source's stream can be missing.
+func (c *command) bindNew(cmd *cobra.Command, run func(context.Context) error) *cobra.Command {
+	cli.SetHint(c.bind(cmd, run), stream.CodeNotFound, "Check --stream and --source-region, and the account of the credentials for the source.")
+	return cmd
 }
 
 func readShareFlag(cmd *cobra.Command, spec *runnelv1.MirrorSpec) {

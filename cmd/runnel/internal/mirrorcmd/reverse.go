@@ -15,7 +15,7 @@ import (
 
 func newReverse(c *command) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "reverse NAME --from SOURCE --stream STREAM --export PLACE", Short: "Make the old primary follow the cluster that replaced it",
+		Use: "reverse NAME --from SOURCE --stream STREAM", Short: "Make the old primary follow the cluster that replaced it",
 		Long: `Run this on the old primary, with the promoted cluster as --from. For each stream it stops writes, exports the records
 that only this cluster has, verifies the export, and deletes the local stream. Then it creates the mirror NAME, which
 copies the streams back from their oldest records.
@@ -24,16 +24,13 @@ A stream is replaced only if the source has a promoted copy of it. If the comman
 		Example: "  runnel mirror reverse standby --from grpcs://west.example.com:7070 --stream orders --secret west --export /mnt/exports",
 	}
 	req := &runnelv1.ReverseMirrorRequest{Spec: sourceFlags(cmd)}
-	cmd.Flags().StringVar(&req.Export, "export", "", "`PLACE` for the records that only this cluster has: a directory on the node, or s3://BUCKET/PREFIX")
+	cmd.Flags().StringVar(&req.Export, "export", "", "`PLACE` for the records that only this cluster has, required if there are any: an absolute directory on the node, or s3://BUCKET/PREFIX")
 	cmd.Flags().BoolVar(&req.ExportClearText, "export-clear-text", false, "allow exporting the records of an encrypted stream, which writes them unencrypted")
 	yes := cmd.Flags().Bool("yes", false, "skip the confirmation prompt")
-	return c.bind(cmd, func(ctx context.Context) error {
+	return c.bindNew(cmd, func(ctx context.Context) error {
 		req.Name = c.name
 		if err := cmp.Or(c.completeSpec(cmd, req.Spec), cli.CheckUTF8(req.Export)); err != nil {
 			return err
-		}
-		if req.Export == "" {
-			return cli.Usage("specify with --export where to save the records that only this cluster has")
 		}
 		if !*yes {
 			warning := fmt.Sprintf("The streams %s at %s will be deleted, and copied again from %s.",
