@@ -104,6 +104,11 @@ var parts = []part{
 		command: "make simulation SIM_PACKAGE=test/clientsim", packages: []string{"test/clientsim", "internal/testkit/seeded"},
 	},
 	{
+		name: "simulation-mirrors", about: "the same for a mirror between two clusters, and its promotion",
+		command:  "make simulation SIM_PACKAGE=internal/service/mirrorsvc/internal/nodetest",
+		packages: []string{"internal/service/mirrorsvc/internal/nodetest", "internal/testkit/seeded"},
+	},
+	{
 		name: "planted-1", about: "half of the deliberate bugs, each of which a test must catch",
 		command: "make planted PART=1/2", packages: plantedPackages, files: []string{".ci/planted"},
 	},

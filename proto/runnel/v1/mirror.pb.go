@@ -98,7 +98,7 @@ type MirrorSpec struct {
 	Region  string `protobuf:"bytes,4,opt,name=region,proto3" json:"region,omitempty"`
 	Account string `protobuf:"bytes,5,opt,name=account,proto3" json:"account,omitempty"`
 	// A JSON file in --delivery-secrets with access_key_id, secret_access_key and optionally
-	// session_token. Empty uses the node's AWS credential chain.
+	// session_token, or the output of "runnel key create". Empty uses the node's AWS credential chain.
 	Secret string `protobuf:"bytes,6,opt,name=secret,proto3" json:"secret,omitempty"`
 	// A JSON file in --delivery-secrets with PEM texts: ca, or cert and key, or all three.
 	TlsSecret string `protobuf:"bytes,7,opt,name=tls_secret,json=tlsSecret,proto3" json:"tls_secret,omitempty"`
@@ -403,7 +403,8 @@ type MirrorProgress struct {
 	// The records that the source had and the copy lacked at the last read; -1 if that is unknown.
 	LagRecords int64 `protobuf:"varint,2,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
 	// lag_records and backlog_done are estimates, because the source cannot count or was not reached.
-	Estimated     bool   `protobuf:"varint,3,opt,name=estimated,proto3" json:"estimated,omitempty"`
+	Estimated bool `protobuf:"varint,3,opt,name=estimated,proto3" json:"estimated,omitempty"`
+	// 0 for a single shard that has taken puts since the promotion.
 	CopiedRecords uint64 `protobuf:"varint,4,opt,name=copied_records,json=copiedRecords,proto3" json:"copied_records,omitempty"`
 	// The part of the source's records that has been copied, from 0 to 1.
 	BacklogDone float64 `protobuf:"fixed64,5,opt,name=backlog_done,json=backlogDone,proto3" json:"backlog_done,omitempty"`
@@ -739,10 +740,11 @@ func (x *MirrorPlace) GetArrivedMs() int64 {
 
 // MirrorGap is a range that expired at the source before it was copied. It excludes its bounds.
 type MirrorGap struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	ShardId string                 `protobuf:"bytes,1,opt,name=shard_id,json=shardId,proto3" json:"shard_id,omitempty"`
-	After   *MirrorPlace           `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
-	Before  *MirrorPlace           `protobuf:"bytes,3,opt,name=before,proto3" json:"before,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty for a range of time in several shards, once a mirror has 200 gaps.
+	ShardId string       `protobuf:"bytes,1,opt,name=shard_id,json=shardId,proto3" json:"shard_id,omitempty"`
+	After   *MirrorPlace `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
+	Before  *MirrorPlace `protobuf:"bytes,3,opt,name=before,proto3" json:"before,omitempty"`
 	// False if the source cannot tell whether the range had records.
 	Certain       bool `protobuf:"varint,4,opt,name=certain,proto3" json:"certain,omitempty"`
 	Acknowledged  bool `protobuf:"varint,5,opt,name=acknowledged,proto3" json:"acknowledged,omitempty"`
@@ -2110,6 +2112,87 @@ func (*AbortMirrorPromotionResponse) Descriptor() ([]byte, []int) {
 	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{31}
 }
 
+type AllowStreamWritesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A full name.
+	Stream        string `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AllowStreamWritesRequest) Reset() {
+	*x = AllowStreamWritesRequest{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AllowStreamWritesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AllowStreamWritesRequest) ProtoMessage() {}
+
+func (x *AllowStreamWritesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AllowStreamWritesRequest.ProtoReflect.Descriptor instead.
+func (*AllowStreamWritesRequest) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *AllowStreamWritesRequest) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
+}
+
+type AllowStreamWritesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AllowStreamWritesResponse) Reset() {
+	*x = AllowStreamWritesResponse{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AllowStreamWritesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AllowStreamWritesResponse) ProtoMessage() {}
+
+func (x *AllowStreamWritesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AllowStreamWritesResponse.ProtoReflect.Descriptor instead.
+func (*AllowStreamWritesResponse) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{33}
+}
+
 type ReverseMirrorRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The new mirror, whose source is the promoted cluster.
@@ -2125,7 +2208,7 @@ type ReverseMirrorRequest struct {
 
 func (x *ReverseMirrorRequest) Reset() {
 	*x = ReverseMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[32]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2137,7 +2220,7 @@ func (x *ReverseMirrorRequest) String() string {
 func (*ReverseMirrorRequest) ProtoMessage() {}
 
 func (x *ReverseMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[32]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2150,7 +2233,7 @@ func (x *ReverseMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReverseMirrorRequest.ProtoReflect.Descriptor instead.
 func (*ReverseMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{32}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ReverseMirrorRequest) GetName() string {
@@ -2194,7 +2277,7 @@ type ReverseMirrorResponse struct {
 
 func (x *ReverseMirrorResponse) Reset() {
 	*x = ReverseMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[33]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2206,7 +2289,7 @@ func (x *ReverseMirrorResponse) String() string {
 func (*ReverseMirrorResponse) ProtoMessage() {}
 
 func (x *ReverseMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[33]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2219,7 +2302,7 @@ func (x *ReverseMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReverseMirrorResponse.ProtoReflect.Descriptor instead.
 func (*ReverseMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{33}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ReverseMirrorResponse) GetStream() string {
@@ -2259,7 +2342,7 @@ type CopyMirrorLeasesRequest struct {
 
 func (x *CopyMirrorLeasesRequest) Reset() {
 	*x = CopyMirrorLeasesRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[34]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2271,7 +2354,7 @@ func (x *CopyMirrorLeasesRequest) String() string {
 func (*CopyMirrorLeasesRequest) ProtoMessage() {}
 
 func (x *CopyMirrorLeasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[34]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2284,7 +2367,7 @@ func (x *CopyMirrorLeasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyMirrorLeasesRequest.ProtoReflect.Descriptor instead.
 func (*CopyMirrorLeasesRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{34}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CopyMirrorLeasesRequest) GetName() string {
@@ -2303,7 +2386,7 @@ type CopyMirrorLeasesResponse struct {
 
 func (x *CopyMirrorLeasesResponse) Reset() {
 	*x = CopyMirrorLeasesResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[35]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2398,7 @@ func (x *CopyMirrorLeasesResponse) String() string {
 func (*CopyMirrorLeasesResponse) ProtoMessage() {}
 
 func (x *CopyMirrorLeasesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[35]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2411,7 @@ func (x *CopyMirrorLeasesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyMirrorLeasesResponse.ProtoReflect.Descriptor instead.
 func (*CopyMirrorLeasesResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{35}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CopyMirrorLeasesResponse) GetTables() []*MirrorLeaseTable {
@@ -2349,7 +2432,7 @@ type VerifyMirrorResponse_Sum struct {
 
 func (x *VerifyMirrorResponse_Sum) Reset() {
 	*x = VerifyMirrorResponse_Sum{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[36]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2361,7 +2444,7 @@ func (x *VerifyMirrorResponse_Sum) String() string {
 func (*VerifyMirrorResponse_Sum) ProtoMessage() {}
 
 func (x *VerifyMirrorResponse_Sum) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[36]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2562,7 +2645,10 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x15PromoteMirrorResponse\"1\n" +
 	"\x1bAbortMirrorPromotionRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x1e\n" +
-	"\x1cAbortMirrorPromotionResponse\"\x99\x01\n" +
+	"\x1cAbortMirrorPromotionResponse\"2\n" +
+	"\x18AllowStreamWritesRequest\x12\x16\n" +
+	"\x06stream\x18\x01 \x01(\tR\x06stream\"\x1b\n" +
+	"\x19AllowStreamWritesResponse\"\x99\x01\n" +
 	"\x14ReverseMirrorRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x04spec\x18\x02 \x01(\v2\x15.runnel.v1.MirrorSpecR\x04spec\x12\x16\n" +
@@ -2584,7 +2670,7 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x14MIRROR_STATE_STOPPED\x10\x03\x12\x1a\n" +
 	"\x16MIRROR_STATE_PROMOTING\x10\x04\x12\x19\n" +
 	"\x15MIRROR_STATE_ABORTING\x10\x05\x12\x19\n" +
-	"\x15MIRROR_STATE_PROMOTED\x10\x062\xe6\b\n" +
+	"\x15MIRROR_STATE_PROMOTED\x10\x062\xc6\t\n" +
 	"\rMirrorService\x12O\n" +
 	"\fCreateMirror\x12\x1e.runnel.v1.CreateMirrorRequest\x1a\x1f.runnel.v1.CreateMirrorResponse\x12F\n" +
 	"\tGetMirror\x12\x1b.runnel.v1.GetMirrorRequest\x1a\x1c.runnel.v1.GetMirrorResponse\x12L\n" +
@@ -2596,7 +2682,8 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x15AcknowledgeMirrorGaps\x12'.runnel.v1.AcknowledgeMirrorGapsRequest\x1a(.runnel.v1.AcknowledgeMirrorGapsResponse\x12Q\n" +
 	"\fVerifyMirror\x12\x1e.runnel.v1.VerifyMirrorRequest\x1a\x1f.runnel.v1.VerifyMirrorResponse0\x01\x12R\n" +
 	"\rPromoteMirror\x12\x1f.runnel.v1.PromoteMirrorRequest\x1a .runnel.v1.PromoteMirrorResponse\x12g\n" +
-	"\x14AbortMirrorPromotion\x12&.runnel.v1.AbortMirrorPromotionRequest\x1a'.runnel.v1.AbortMirrorPromotionResponse\x12T\n" +
+	"\x14AbortMirrorPromotion\x12&.runnel.v1.AbortMirrorPromotionRequest\x1a'.runnel.v1.AbortMirrorPromotionResponse\x12^\n" +
+	"\x11AllowStreamWrites\x12#.runnel.v1.AllowStreamWritesRequest\x1a$.runnel.v1.AllowStreamWritesResponse\x12T\n" +
 	"\rReverseMirror\x12\x1f.runnel.v1.ReverseMirrorRequest\x1a .runnel.v1.ReverseMirrorResponse0\x01\x12[\n" +
 	"\x10CopyMirrorLeases\x12\".runnel.v1.CopyMirrorLeasesRequest\x1a#.runnel.v1.CopyMirrorLeasesResponseB\x97\x01\n" +
 	"\rcom.runnel.v1B\vMirrorProtoP\x01Z4github.com/runnel-io/runnel/proto/runnel/v1;runnelv1\xa2\x02\x03RXX\xaa\x02\tRunnel.V1\xca\x02\tRunnel\\V1\xe2\x02\x15Runnel\\V1\\GPBMetadata\xea\x02\n" +
@@ -2615,7 +2702,7 @@ func file_runnel_v1_mirror_proto_rawDescGZIP() []byte {
 }
 
 var file_runnel_v1_mirror_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_runnel_v1_mirror_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_runnel_v1_mirror_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_runnel_v1_mirror_proto_goTypes = []any{
 	(MirrorState)(0),                      // 0: runnel.v1.MirrorState
 	(*MirrorSpec)(nil),                    // 1: runnel.v1.MirrorSpec
@@ -2650,11 +2737,13 @@ var file_runnel_v1_mirror_proto_goTypes = []any{
 	(*PromoteMirrorResponse)(nil),         // 30: runnel.v1.PromoteMirrorResponse
 	(*AbortMirrorPromotionRequest)(nil),   // 31: runnel.v1.AbortMirrorPromotionRequest
 	(*AbortMirrorPromotionResponse)(nil),  // 32: runnel.v1.AbortMirrorPromotionResponse
-	(*ReverseMirrorRequest)(nil),          // 33: runnel.v1.ReverseMirrorRequest
-	(*ReverseMirrorResponse)(nil),         // 34: runnel.v1.ReverseMirrorResponse
-	(*CopyMirrorLeasesRequest)(nil),       // 35: runnel.v1.CopyMirrorLeasesRequest
-	(*CopyMirrorLeasesResponse)(nil),      // 36: runnel.v1.CopyMirrorLeasesResponse
-	(*VerifyMirrorResponse_Sum)(nil),      // 37: runnel.v1.VerifyMirrorResponse.Sum
+	(*AllowStreamWritesRequest)(nil),      // 33: runnel.v1.AllowStreamWritesRequest
+	(*AllowStreamWritesResponse)(nil),     // 34: runnel.v1.AllowStreamWritesResponse
+	(*ReverseMirrorRequest)(nil),          // 35: runnel.v1.ReverseMirrorRequest
+	(*ReverseMirrorResponse)(nil),         // 36: runnel.v1.ReverseMirrorResponse
+	(*CopyMirrorLeasesRequest)(nil),       // 37: runnel.v1.CopyMirrorLeasesRequest
+	(*CopyMirrorLeasesResponse)(nil),      // 38: runnel.v1.CopyMirrorLeasesResponse
+	(*VerifyMirrorResponse_Sum)(nil),      // 39: runnel.v1.VerifyMirrorResponse.Sum
 }
 var file_runnel_v1_mirror_proto_depIdxs = []int32{
 	1,  // 0: runnel.v1.Mirror.spec:type_name -> runnel.v1.MirrorSpec
@@ -2678,8 +2767,8 @@ var file_runnel_v1_mirror_proto_depIdxs = []int32{
 	2,  // 18: runnel.v1.CreateMirrorResponse.mirror:type_name -> runnel.v1.Mirror
 	2,  // 19: runnel.v1.GetMirrorResponse.mirror:type_name -> runnel.v1.Mirror
 	2,  // 20: runnel.v1.ListMirrorsResponse.mirrors:type_name -> runnel.v1.Mirror
-	37, // 21: runnel.v1.VerifyMirrorResponse.source:type_name -> runnel.v1.VerifyMirrorResponse.Sum
-	37, // 22: runnel.v1.VerifyMirrorResponse.copy:type_name -> runnel.v1.VerifyMirrorResponse.Sum
+	39, // 21: runnel.v1.VerifyMirrorResponse.source:type_name -> runnel.v1.VerifyMirrorResponse.Sum
+	39, // 22: runnel.v1.VerifyMirrorResponse.copy:type_name -> runnel.v1.VerifyMirrorResponse.Sum
 	1,  // 23: runnel.v1.ReverseMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
 	9,  // 24: runnel.v1.CopyMirrorLeasesResponse.tables:type_name -> runnel.v1.MirrorLeaseTable
 	11, // 25: runnel.v1.MirrorService.CreateMirror:input_type -> runnel.v1.CreateMirrorRequest
@@ -2693,23 +2782,25 @@ var file_runnel_v1_mirror_proto_depIdxs = []int32{
 	27, // 33: runnel.v1.MirrorService.VerifyMirror:input_type -> runnel.v1.VerifyMirrorRequest
 	29, // 34: runnel.v1.MirrorService.PromoteMirror:input_type -> runnel.v1.PromoteMirrorRequest
 	31, // 35: runnel.v1.MirrorService.AbortMirrorPromotion:input_type -> runnel.v1.AbortMirrorPromotionRequest
-	33, // 36: runnel.v1.MirrorService.ReverseMirror:input_type -> runnel.v1.ReverseMirrorRequest
-	35, // 37: runnel.v1.MirrorService.CopyMirrorLeases:input_type -> runnel.v1.CopyMirrorLeasesRequest
-	12, // 38: runnel.v1.MirrorService.CreateMirror:output_type -> runnel.v1.CreateMirrorResponse
-	14, // 39: runnel.v1.MirrorService.GetMirror:output_type -> runnel.v1.GetMirrorResponse
-	16, // 40: runnel.v1.MirrorService.ListMirrors:output_type -> runnel.v1.ListMirrorsResponse
-	18, // 41: runnel.v1.MirrorService.UpdateMirror:output_type -> runnel.v1.UpdateMirrorResponse
-	20, // 42: runnel.v1.MirrorService.PauseMirror:output_type -> runnel.v1.PauseMirrorResponse
-	22, // 43: runnel.v1.MirrorService.ResumeMirror:output_type -> runnel.v1.ResumeMirrorResponse
-	24, // 44: runnel.v1.MirrorService.DeleteMirror:output_type -> runnel.v1.DeleteMirrorResponse
-	26, // 45: runnel.v1.MirrorService.AcknowledgeMirrorGaps:output_type -> runnel.v1.AcknowledgeMirrorGapsResponse
-	28, // 46: runnel.v1.MirrorService.VerifyMirror:output_type -> runnel.v1.VerifyMirrorResponse
-	30, // 47: runnel.v1.MirrorService.PromoteMirror:output_type -> runnel.v1.PromoteMirrorResponse
-	32, // 48: runnel.v1.MirrorService.AbortMirrorPromotion:output_type -> runnel.v1.AbortMirrorPromotionResponse
-	34, // 49: runnel.v1.MirrorService.ReverseMirror:output_type -> runnel.v1.ReverseMirrorResponse
-	36, // 50: runnel.v1.MirrorService.CopyMirrorLeases:output_type -> runnel.v1.CopyMirrorLeasesResponse
-	38, // [38:51] is the sub-list for method output_type
-	25, // [25:38] is the sub-list for method input_type
+	33, // 36: runnel.v1.MirrorService.AllowStreamWrites:input_type -> runnel.v1.AllowStreamWritesRequest
+	35, // 37: runnel.v1.MirrorService.ReverseMirror:input_type -> runnel.v1.ReverseMirrorRequest
+	37, // 38: runnel.v1.MirrorService.CopyMirrorLeases:input_type -> runnel.v1.CopyMirrorLeasesRequest
+	12, // 39: runnel.v1.MirrorService.CreateMirror:output_type -> runnel.v1.CreateMirrorResponse
+	14, // 40: runnel.v1.MirrorService.GetMirror:output_type -> runnel.v1.GetMirrorResponse
+	16, // 41: runnel.v1.MirrorService.ListMirrors:output_type -> runnel.v1.ListMirrorsResponse
+	18, // 42: runnel.v1.MirrorService.UpdateMirror:output_type -> runnel.v1.UpdateMirrorResponse
+	20, // 43: runnel.v1.MirrorService.PauseMirror:output_type -> runnel.v1.PauseMirrorResponse
+	22, // 44: runnel.v1.MirrorService.ResumeMirror:output_type -> runnel.v1.ResumeMirrorResponse
+	24, // 45: runnel.v1.MirrorService.DeleteMirror:output_type -> runnel.v1.DeleteMirrorResponse
+	26, // 46: runnel.v1.MirrorService.AcknowledgeMirrorGaps:output_type -> runnel.v1.AcknowledgeMirrorGapsResponse
+	28, // 47: runnel.v1.MirrorService.VerifyMirror:output_type -> runnel.v1.VerifyMirrorResponse
+	30, // 48: runnel.v1.MirrorService.PromoteMirror:output_type -> runnel.v1.PromoteMirrorResponse
+	32, // 49: runnel.v1.MirrorService.AbortMirrorPromotion:output_type -> runnel.v1.AbortMirrorPromotionResponse
+	34, // 50: runnel.v1.MirrorService.AllowStreamWrites:output_type -> runnel.v1.AllowStreamWritesResponse
+	36, // 51: runnel.v1.MirrorService.ReverseMirror:output_type -> runnel.v1.ReverseMirrorResponse
+	38, // 52: runnel.v1.MirrorService.CopyMirrorLeases:output_type -> runnel.v1.CopyMirrorLeasesResponse
+	39, // [39:53] is the sub-list for method output_type
+	25, // [25:39] is the sub-list for method input_type
 	25, // [25:25] is the sub-list for extension type_name
 	25, // [25:25] is the sub-list for extension extendee
 	0,  // [0:25] is the sub-list for field type_name
@@ -2727,7 +2818,7 @@ func file_runnel_v1_mirror_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_mirror_proto_rawDesc), len(file_runnel_v1_mirror_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   37,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

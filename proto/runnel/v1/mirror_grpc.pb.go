@@ -30,6 +30,7 @@ const (
 	MirrorService_VerifyMirror_FullMethodName          = "/runnel.v1.MirrorService/VerifyMirror"
 	MirrorService_PromoteMirror_FullMethodName         = "/runnel.v1.MirrorService/PromoteMirror"
 	MirrorService_AbortMirrorPromotion_FullMethodName  = "/runnel.v1.MirrorService/AbortMirrorPromotion"
+	MirrorService_AllowStreamWrites_FullMethodName     = "/runnel.v1.MirrorService/AllowStreamWrites"
 	MirrorService_ReverseMirror_FullMethodName         = "/runnel.v1.MirrorService/ReverseMirror"
 	MirrorService_CopyMirrorLeases_FullMethodName      = "/runnel.v1.MirrorService/CopyMirrorLeases"
 )
@@ -65,6 +66,9 @@ type MirrorServiceClient interface {
 	// AbortMirrorPromotion ends a planned promotion that has not begun to make copies writable. The
 	// state is ABORTING until the source accepts writes again.
 	AbortMirrorPromotion(ctx context.Context, in *AbortMirrorPromotionRequest, opts ...grpc.CallOption) (*AbortMirrorPromotionResponse, error)
+	// AllowStreamWrites is for a source. It restarts a stream that was stopped by the promotion of
+	// a cluster that has been lost since.
+	AllowStreamWrites(ctx context.Context, in *AllowStreamWritesRequest, opts ...grpc.CallOption) (*AllowStreamWritesResponse, error)
 	// ReverseMirror makes this cluster follow the one that was promoted in its place. For each stream
 	// it exports the records that only this cluster has, deletes the stream, and sends a response.
 	// Then it creates the mirror. Repeat the call if it is interrupted.
@@ -200,6 +204,16 @@ func (c *mirrorServiceClient) AbortMirrorPromotion(ctx context.Context, in *Abor
 	return out, nil
 }
 
+func (c *mirrorServiceClient) AllowStreamWrites(ctx context.Context, in *AllowStreamWritesRequest, opts ...grpc.CallOption) (*AllowStreamWritesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AllowStreamWritesResponse)
+	err := c.cc.Invoke(ctx, MirrorService_AllowStreamWrites_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *mirrorServiceClient) ReverseMirror(ctx context.Context, in *ReverseMirrorRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReverseMirrorResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &MirrorService_ServiceDesc.Streams[1], MirrorService_ReverseMirror_FullMethodName, cOpts...)
@@ -260,6 +274,9 @@ type MirrorServiceServer interface {
 	// AbortMirrorPromotion ends a planned promotion that has not begun to make copies writable. The
 	// state is ABORTING until the source accepts writes again.
 	AbortMirrorPromotion(context.Context, *AbortMirrorPromotionRequest) (*AbortMirrorPromotionResponse, error)
+	// AllowStreamWrites is for a source. It restarts a stream that was stopped by the promotion of
+	// a cluster that has been lost since.
+	AllowStreamWrites(context.Context, *AllowStreamWritesRequest) (*AllowStreamWritesResponse, error)
 	// ReverseMirror makes this cluster follow the one that was promoted in its place. For each stream
 	// it exports the records that only this cluster has, deletes the stream, and sends a response.
 	// Then it creates the mirror. Repeat the call if it is interrupted.
@@ -308,6 +325,9 @@ func (UnimplementedMirrorServiceServer) PromoteMirror(context.Context, *PromoteM
 }
 func (UnimplementedMirrorServiceServer) AbortMirrorPromotion(context.Context, *AbortMirrorPromotionRequest) (*AbortMirrorPromotionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AbortMirrorPromotion not implemented")
+}
+func (UnimplementedMirrorServiceServer) AllowStreamWrites(context.Context, *AllowStreamWritesRequest) (*AllowStreamWritesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AllowStreamWrites not implemented")
 }
 func (UnimplementedMirrorServiceServer) ReverseMirror(*ReverseMirrorRequest, grpc.ServerStreamingServer[ReverseMirrorResponse]) error {
 	return status.Error(codes.Unimplemented, "method ReverseMirror not implemented")
@@ -527,6 +547,24 @@ func _MirrorService_AbortMirrorPromotion_Handler(srv interface{}, ctx context.Co
 	return interceptor(ctx, in, info, handler)
 }
 
+func _MirrorService_AllowStreamWrites_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AllowStreamWritesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorServiceServer).AllowStreamWrites(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorService_AllowStreamWrites_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorServiceServer).AllowStreamWrites(ctx, req.(*AllowStreamWritesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _MirrorService_ReverseMirror_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(ReverseMirrorRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -602,6 +640,10 @@ var MirrorService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "AbortMirrorPromotion",
 			Handler:    _MirrorService_AbortMirrorPromotion_Handler,
+		},
+		{
+			MethodName: "AllowStreamWrites",
+			Handler:    _MirrorService_AllowStreamWrites_Handler,
 		},
 		{
 			MethodName: "CopyMirrorLeases",

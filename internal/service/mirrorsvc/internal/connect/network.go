@@ -61,18 +61,25 @@ func (n *Network) read(spec *definition.Spec, secret string, members ...string) 
 	return n.Secrets.Read(awsarn.New("secretsmanager", spec.Realm(), "secret:"+secret), members...)
 }
 
-func (n *Network) credentials(spec *definition.Spec) (aws.Credentials, error) {
-	// All members come from one read, because the file may be replaced at any time.
-	values, err := n.read(spec, spec.Secret, "access_key_id", "secret_access_key", "session_token")
-	if err != nil {
-		if values, err = n.read(spec, spec.Secret, "access_key_id", "secret_access_key"); err != nil {
-			return aws.Credentials{}, err
+// credentialForms are the members that a secret may have. The error of the last form is the one to show.
+var credentialForms = [][]string{
+	{"id", "secret", "sessionToken"}, // as "runnel key create" prints them
+	{"id", "secret"},
+	{"access_key_id", "secret_access_key", "session_token"},
+	{"access_key_id", "secret_access_key"},
+}
+
+func (n *Network) credentials(spec *definition.Spec) (_ aws.Credentials, err error) {
+	for _, members := range credentialForms {
+		var values []string // from one read, because the file may be replaced at any time
+		if values, err = n.read(spec, spec.Secret, members...); err == nil {
+			values = append(values, "")
+			return aws.Credentials{
+				AccessKeyID: values[0], SecretAccessKey: values[1], SessionToken: values[2], CanExpire: true, Expires: time.Now().Add(secretLifetime),
+			}, nil
 		}
-		values = append(values, "")
 	}
-	return aws.Credentials{
-		AccessKeyID: values[0], SecretAccessKey: values[1], SessionToken: values[2], CanExpire: true, Expires: time.Now().Add(secretLifetime),
-	}, nil
+	return aws.Credentials{}, err
 }
 
 func (n *Network) tls(spec *definition.Spec) (*tls.Config, error) {

@@ -130,9 +130,10 @@ func (c *copier) open(ctx context.Context, source *connect.Source, since time.Ti
 	}
 	last = progress[0].Copied
 	reader := source.Open(described, c.shard.ID.Index, last, c.memory)
+	completeMs := max(marks[c.stream.Copy], progress[0].CompleteMs)
 	// An earlier mark says only when the stream began, which would make its expired past look like a gap.
-	if r, ok := reader.(interface{ ResumeFrom(completeMs int64) }); ok && marks[c.stream.Copy] > c.shard.OpenedMs {
-		r.ResumeFrom(marks[c.stream.Copy])
+	if r, ok := reader.(interface{ ResumeFrom(completeMs int64) }); ok && completeMs > c.shard.OpenedMs {
+		r.ResumeFrom(completeMs)
 	}
 	return reader, last, nil
 }

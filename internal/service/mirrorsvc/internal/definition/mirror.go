@@ -73,8 +73,7 @@ type Stream struct {
 	Copy     stream.StreamID `json:"copy,omitempty"`
 	Identity string          `json:"identity,omitempty"`
 	Stop     *Stop           `json:"stop,omitempty"`
-	// Fenced means that this mirror has tried to stop writes at the source. It outlasts an abort, so that
-	// another abort can undo a request that arrived late.
+	// Fenced means that this mirror may have stopped writes at the source.
 	Fenced bool `json:"fenced,omitempty"`
 	// Records is the number of records in the copy when it was promoted.
 	Records uint64 `json:"records,omitempty"`

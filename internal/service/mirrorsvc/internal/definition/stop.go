@@ -44,7 +44,7 @@ func (s *Stop) Error() string { return s.Message }
 func (s *Stop) Remedy() string {
 	switch s.Cause {
 	case Encrypted:
-		return `give one of them with "runnel mirror update"`
+		return `run "runnel mirror update" with --key-id or --allow-clear-text`
 	case CopyDeleted:
 		return "resume the mirror to copy the stream again"
 	case NameTaken:

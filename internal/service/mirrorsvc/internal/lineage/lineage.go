@@ -40,6 +40,8 @@ func Next(copied, source []mirror.Shard) (steps []Step, pending []mirror.Shard, 
 	for _, sh := range source {
 		twin, known := Find(copied, sh.Index)
 		switch holder := open[holderOf(open, sh.Range.Start)]; {
+		case sh.Range.End.Compare(sh.Range.Start) < 0:
+			return nil, nil, fmt.Errorf("%s of the source has no hash keys", stream.ShardName(sh.Index))
 		case known && twin.Range != sh.Range:
 			return nil, nil, fmt.Errorf("%s has other hash keys at the source than in the copy", stream.ShardName(sh.Index))
 		case sh.Index > holder.Index:
@@ -55,7 +57,7 @@ func Next(copied, source []mirror.Shard) (steps []Step, pending []mirror.Shard, 
 		}
 		start, end := next[from].Range.Start, next[to].Range.End
 		if first, last := holderOf(open, start), holderOf(open, end); open[last].Range.End == end {
-			if first <= last && open[first].Range.Start == start {
+			if open[first].Range.Start == start {
 				steps = append(steps, Step{open[first : last+1], next[from : to+1]})
 			}
 			from = to + 1

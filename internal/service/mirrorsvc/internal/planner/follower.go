@@ -111,7 +111,7 @@ func (f *follower) step(ctx context.Context, st *definition.Stream) error {
 	if err := f.followRest(ctx); err != nil {
 		return err
 	}
-	return f.checkSource(st)
+	return f.checkSource()
 }
 
 // look describes both sides, and creates the copy if there is none yet.

@@ -71,6 +71,9 @@ func (p *planner) abort(ctx context.Context) error {
 	}
 	return p.enter(ctx, definition.Following, func(m *definition.Mirror) error {
 		m.Promotion = definition.Promotion{}
+		for i := range m.Streams {
+			m.Streams[i].Fenced = false
+		}
 		return nil
 	})
 }

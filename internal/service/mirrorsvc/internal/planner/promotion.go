@@ -58,7 +58,7 @@ func (p *planner) advance(ctx context.Context, m *definition.Mirror, followers m
 			return wait("a stream that has just changed")
 		}
 		for i, st := range stored.Streams {
-			stored.Streams[i].Fenced = st.Fenced || next == definition.Draining && st.Stop == nil
+			stored.Streams[i].Fenced = next == definition.Draining && st.Stop == nil
 		}
 		return nil
 	})
@@ -133,16 +133,14 @@ func (p *planner) checkCaughtUp(ctx context.Context, m *definition.Mirror) error
 }
 
 // checkSource returns an error if the state of the source does not suit the mirror's phase.
-func (f *follower) checkSource(st *definition.Stream) error {
+func (f *follower) checkSource() error {
 	switch state := f.remote.Role.State; {
-	case f.m.Phase == definition.Following && state == mirror.Stopped && st.Fenced:
-		return errors.New("the source rejects writes; unless another cluster has been promoted, abort the promotion again")
+	case f.m.Phase != definition.Draining && state == mirror.Stopped:
+		return errors.New(`another promotion has stopped the source; mirror the new primary or, if there is none, run "runnel mirror allow-writes" at the source`)
 	case f.m.Phase != definition.CatchingUp:
 		return nil
 	case state == mirror.Copying:
 		return errors.New("the source is itself a copy; promote its mirror first, or force this promotion")
-	case state == mirror.Stopped && !st.Fenced:
-		return errors.New("another promotion has stopped the source, so another cluster may be the primary; abort, or force this promotion")
 	case f.plan.PendingShards > 0:
 		return errPendingShards
 	}

@@ -138,7 +138,7 @@ func (s *Server) AbortMirrorPromotion(ctx context.Context, req *runnelv1.AbortMi
 		switch {
 		case m.Phase.Committed():
 			return inUse(m, `has made its copies writable, which cannot be undone; use "runnel mirror reverse" to go back`)
-		case m.Phase == definition.CatchingUp || !slices.ContainsFunc(m.Streams, func(st definition.Stream) bool { return st.Fenced }):
+		case m.Phase == definition.CatchingUp || m.Phase == definition.Following:
 			m.Phase, m.Promotion = definition.Following, definition.Promotion{}
 		default:
 			s.Store.Unpause(m)
@@ -146,6 +146,22 @@ func (s *Server) AbortMirrorPromotion(ctx context.Context, req *runnelv1.AbortMi
 		}
 		return nil
 	})
+}
+
+func (s *Server) AllowStreamWrites(ctx context.Context, req *runnelv1.AllowStreamWritesRequest) (*runnelv1.AllowStreamWritesResponse, error) {
+	if err := stream.CheckFullName(req.GetStream()); err != nil {
+		return nil, err
+	}
+	name := s.Env.Home.Full(s.Env.Home.Split(req.GetStream()))
+	grpcapi.AuditAs(ctx, s.Env.Home.ARN(name))
+	local, err := s.Env.Broker.Mirrors().Describe(ctx, name)
+	if err == nil && local.Role.Epoch != 0 {
+		err = s.Env.Broker.Mirrors().AllowWrites(ctx, local.ID)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &runnelv1.AllowStreamWritesResponse{}, s.Standby.Resume(ctx, name)
 }
 
 func (s *Server) DeleteMirror(ctx context.Context, req *runnelv1.DeleteMirrorRequest) (*runnelv1.DeleteMirrorResponse, error) {
@@ -167,7 +183,7 @@ func (s *Server) DeleteMirror(ctx context.Context, req *runnelv1.DeleteMirrorReq
 	}
 	resp := &runnelv1.DeleteMirrorResponse{}
 	if m.Phase == definition.Draining || m.Phase == definition.Aborting {
-		resp.Warnings = append(resp.Warnings, "an unfinished promotion may have left the source's streams stopped")
+		resp.Warnings = append(resp.Warnings, `an unfinished promotion may have stopped the source's streams; run "runnel mirror allow-writes" there`)
 	}
 	if s.Store.Restored(m) { // the original cluster may be using the consumer
 		return resp, nil

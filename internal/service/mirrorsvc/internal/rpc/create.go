@@ -194,7 +194,7 @@ func (s *Server) selectStreams(ctx context.Context, d *draft, source *connect.So
 			return stream.Errorf(stream.CodeInvalidArgument, "stream %s: %s; promote the source's mirror first", name, definition.ErrLoop.Message)
 		}
 		if remote.KeyID != "" && !d.Spec.AcceptsEncrypted() {
-			return stream.Errorf(stream.CodeInvalidArgument, "stream %s is encrypted at the source; name a local key for its copy, or allow clear text", name)
+			return stream.Errorf(stream.CodeInvalidArgument, "stream %s is encrypted at the source; name a local key for its copy with --key-id, or give --allow-clear-text", name)
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/service/fanout"
 	"github.com/runnel-io/runnel/internal/service/mirrorsvc/internal/definition"
 	"github.com/runnel-io/runnel/service"
@@ -93,6 +94,9 @@ func NewBoard(env *service.Env, store *definition.Store) *Board {
 	b := &Board{env: env, store: store, shards: map[stream.ShardID]Shard{}, plans: map[string]*Plan{}, observed: map[string]observation{}}
 	callReport.Handle(env.Broker, func(_ context.Context, id string) (Report, error) { return b.report(id), nil })
 	callRefresh.Handle(env.Broker, func(ctx context.Context, none cluster.Empty) (cluster.Empty, error) {
+		if !env.Broker.Cluster().Supervisor().Service(supervise.Mirrors).Enabled() {
+			return none, nil // nothing would keep the cache, and the alarms from it, current
+		}
 		_, err := store.All(ctx)
 		return none, err
 	})
