@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"time"
 
@@ -58,7 +59,11 @@ func (n *Network) config(m *definition.Mirror) (cfg runnelsource.Config, err err
 }
 
 func (n *Network) read(spec *definition.Spec, secret string, members ...string) ([]string, error) {
-	return n.Secrets.Read(awsarn.New("secretsmanager", spec.Realm(), "secret:"+secret), members...)
+	values, err := n.Secrets.Read(awsarn.New("secretsmanager", spec.Realm(), "secret:"+secret), members...)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("secret %.200q is not a file in the node's --delivery-secrets directory", secret)
+	}
+	return values, err
 }
 
 // credentialForms are the members that a secret may have. The error of the last form is the one to show.

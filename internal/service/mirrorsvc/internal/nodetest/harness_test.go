@@ -144,7 +144,7 @@ func (w *world) site(nodes int, change ...func(*node.Config)) *site {
 					return false
 				}
 			}
-			return err == nil && len(status.Groups) > 1+nodes
+			return err == nil && len(status.Groups) > nodes
 		})
 	}
 	return s

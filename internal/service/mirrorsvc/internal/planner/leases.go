@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
@@ -42,7 +41,7 @@ func (ps *Planners) CopyLeases(ctx context.Context, m *definition.Mirror, source
 			p.Leases[table] = t
 		})
 		if failure == nil && err != nil && !errors.Is(err, leases.ErrMoved) {
-			failure = fmt.Errorf("lease table %s: %w", table, err)
+			failure = err
 		}
 	}
 	return all, failure

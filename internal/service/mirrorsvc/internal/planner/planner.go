@@ -148,8 +148,12 @@ func (p *planner) follow(ctx context.Context) {
 	defer cancel()
 	if p.m.Phase != definition.Draining {
 		running.Go(supervise.Func(ctx, func() {
-			for ; ctx.Err() == nil; retry.Sleep(ctx, listInterval) {
-				p.setProblem(p.discover(ctx))
+			for pause := time.Duration(0); retry.Sleep(ctx, pause); {
+				err := p.discover(ctx)
+				if pause = listInterval; definition.HasCode(err, stream.CodeUnavailable) {
+					pause = retryInterval
+				}
+				p.setProblem(err)
 			}
 		}))
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -166,7 +167,11 @@ func sourceError(m *definition.Mirror, err error) error {
 	if definition.HasCode(err, stream.CodeNotFound) {
 		code = stream.CodeNotFound
 	}
-	return stream.Errorf(code, "source %s: %s", m.Spec.From, definition.Text(err))
+	text := definition.Text(err)
+	if !strings.Contains(text, "source ") {
+		text = "source " + m.Spec.From + ": " + text
+	}
+	return stream.Errorf(code, "%s", text)
 }
 
 func (s *Server) selectStreams(ctx context.Context, d *draft, source *connect.Source) error {
@@ -188,7 +193,7 @@ func (s *Server) selectStreams(ctx context.Context, d *draft, source *connect.So
 	for _, name := range names {
 		remote, err := source.Inspect(ctx, name)
 		if err != nil {
-			return sourceError(d.Mirror, fmt.Errorf("region %s: %w", d.Spec.SourceRegion, err))
+			return sourceError(d.Mirror, fmt.Errorf("%w (region %s)", err, d.Spec.SourceRegion))
 		}
 		if s.Store.Loops(ctx, &remote) {
 			return stream.Errorf(stream.CodeInvalidArgument, "stream %s: %s; promote the source's mirror first", name, definition.ErrLoop.Message)
