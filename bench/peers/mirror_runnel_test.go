@@ -155,16 +155,14 @@ type keepOpen struct{ harness.Subscriber }
 
 func (keepOpen) Close() error { return nil }
 
-// profile calls f, and with -mirror.profiles records the first seconds on every node.
+// profile calls f, and records the first seconds on every node.
 func (s *sites) profile(f func()) {
 	var profiles errgroup.Group
 	for i, addr := range slices.Concat(s.source.running.Admin, s.target.running.Admin) {
-		if *mirrorProfiles != "" {
-			profiles.Go(func() error {
-				profile, err := harness.Get(s.ctx, addr, "/debug/pprof/profile?seconds=4")
-				return cmp.Or(err, os.WriteFile(filepath.Join(*mirrorProfiles, fmt.Sprint("node", i+1, ".pprof")), profile, 0o644))
-			})
-		}
+		profiles.Go(func() error {
+			profile, err := harness.Get(s.ctx, addr, "/debug/pprof/profile?seconds=6")
+			return cmp.Or(err, os.WriteFile(filepath.Join(*mirrorProfiles, fmt.Sprint("node", i+1, ".pprof")), profile, 0o644))
+		})
 	}
 	f()
 	must(s.b, profiles.Wait())

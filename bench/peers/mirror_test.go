@@ -21,7 +21,7 @@ var (
 	mirrorBacklog  = flag.Int64("mirror.backlog", 700<<20, "bytes of the backlog")
 	mirrorRounds   = flag.Int("mirror.rounds", 3, "measured rounds")
 	mirrorWarmUps  = flag.Int("mirror.warmups", 8, "backlogs that MirrorMaker 2 copies before the first round")
-	mirrorProfiles = flag.String("mirror.profiles", "", "a directory for CPU profiles of the warm-up copy")
+	mirrorProfiles = flag.String("mirror.profiles", "", "a directory for CPU profiles of a copy")
 )
 
 var mirrorLoad = load{callers: 16, batch: 500, events: true, partitions: shards, variant: variant{flushes: true}}
@@ -56,7 +56,10 @@ func BenchmarkMirrorRate(b *testing.B) {
 	sites := startSites(b)
 	far := delayedProxy(b, sites.source.running.GRPC[0], 25*time.Millisecond)
 	backlog := sites.fill("backlog", *mirrorBacklog)
-	sites.profile(func() { sites.copy("backlog", sites.source.running.GRPC[0], backlog) })
+	sites.copy("backlog", sites.source.running.GRPC[0], backlog) // warms up
+	if *mirrorProfiles != "" {
+		sites.profile(func() { sites.copy("backlog", sites.source.running.GRPC[0], backlog) })
+	}
 	f := byRound{}
 	for round := range *mirrorRounds {
 		puts := sites.putRate(fmt.Sprint("puts-", round))
@@ -113,6 +116,9 @@ func timeCopy(b *testing.B, servers harness.Servers, total int64, count func() i
 	for deadline := time.Now().Add(5 * time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
 		n, now := count(), time.Now()
 		if n == 0 || first > 0 && n < total {
+			if n > first { // polling takes CPU time from the servers, so skip a third of the expected rest
+				time.Sleep(min(time.Second, time.Duration(float64(now.Sub(begun))*float64(total-n)/float64(n-first)/3)))
+			}
 			continue
 		}
 		used, err := servers.Usage()
