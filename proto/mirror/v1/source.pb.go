@@ -991,10 +991,12 @@ func (x *WatchResponse) GetCompleteMs() int64 {
 }
 
 type SetWritesRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Stream        string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
-	Identity      string                 `protobuf:"bytes,2,opt,name=identity,proto3" json:"identity,omitempty"`
-	Stopped       bool                   `protobuf:"varint,3,opt,name=stopped,proto3" json:"stopped,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Stream   string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	Identity string                 `protobuf:"bytes,2,opt,name=identity,proto3" json:"identity,omitempty"`
+	Stopped  bool                   `protobuf:"varint,3,opt,name=stopped,proto3" json:"stopped,omitempty"`
+	// The epoch of the stream's role. Each call raises it, so a delayed call cannot undo a later one.
+	Epoch         uint32 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1048,6 +1050,13 @@ func (x *SetWritesRequest) GetStopped() bool {
 		return x.Stopped
 	}
 	return false
+}
+
+func (x *SetWritesRequest) GetEpoch() uint32 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
 }
 
 type SetWritesResponse struct {
@@ -1350,11 +1359,12 @@ const file_mirror_v1_source_proto_rawDesc = "" +
 	"\x05woken\x18\x01 \x03(\x04R\x05woken\x12!\n" +
 	"\fidle_through\x18\x02 \x01(\x04R\vidleThrough\x12\x1f\n" +
 	"\vcomplete_ms\x18\x03 \x01(\x03R\n" +
-	"completeMs\"`\n" +
+	"completeMs\"v\n" +
 	"\x10SetWritesRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +
 	"\bidentity\x18\x02 \x01(\tR\bidentity\x12\x18\n" +
-	"\astopped\x18\x03 \x01(\bR\astopped\"\x13\n" +
+	"\astopped\x18\x03 \x01(\bR\astopped\x12\x14\n" +
+	"\x05epoch\x18\x04 \x01(\rR\x05epoch\"\x13\n" +
 	"\x11SetWritesResponse\"G\n" +
 	"\x11GetStandbyRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +

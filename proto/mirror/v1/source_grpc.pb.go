@@ -53,7 +53,8 @@ type SourceServiceClient interface {
 	SetWrites(ctx context.Context, in *SetWritesRequest, opts ...grpc.CallOption) (*SetWritesResponse, error)
 	// GetStandby returns the consumer groups, queues, triggers and delivery streams of a stream.
 	GetStandby(ctx context.Context, in *GetStandbyRequest, opts ...grpc.CallOption) (*GetStandbyResponse, error)
-	// SetStandby stops or resumes the queues, triggers and delivery streams of a stream.
+	// SetStandby stops or resumes the queues, triggers and delivery streams of a stream. It must follow
+	// a SetWrites with the same value.
 	SetStandby(ctx context.Context, in *SetStandbyRequest, opts ...grpc.CallOption) (*SetStandbyResponse, error)
 }
 
@@ -182,7 +183,8 @@ type SourceServiceServer interface {
 	SetWrites(context.Context, *SetWritesRequest) (*SetWritesResponse, error)
 	// GetStandby returns the consumer groups, queues, triggers and delivery streams of a stream.
 	GetStandby(context.Context, *GetStandbyRequest) (*GetStandbyResponse, error)
-	// SetStandby stops or resumes the queues, triggers and delivery streams of a stream.
+	// SetStandby stops or resumes the queues, triggers and delivery streams of a stream. It must follow
+	// a SetWrites with the same value.
 	SetStandby(context.Context, *SetStandbyRequest) (*SetStandbyResponse, error)
 	mustEmbedUnimplementedSourceServiceServer()
 }

@@ -73,6 +73,7 @@ func TestSourceDiscovery(t *testing.T) {
 			w.wantError(errOf(runnelsource.Discover(w.ctx, cfg, from, "")), stream.CodeValidation, "HOST:PORT")
 		}
 		w.wantError(errOf(runnelsource.Discover(w.ctx, cfg, "grpcs://"+a.grpcAddr(), "")), stream.CodeUnavailable, "handshake")
+		w.wantError(errOf(runnelsource.Discover(w.ctx, cfg, a.addrs(httpPort)[0], "")), stream.CodeUnavailable, "write http://")
 		w.wantError(errOf(runnelsource.Discover(w.ctx, cfg, a.grpcAddr(), "a/b")), stream.CodeValidation, "not a region")
 
 		cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {

@@ -66,8 +66,8 @@ func identify(ctx context.Context, cfg Config, t Target, modes []bool) (_ Target
 		s := New(cfg, t)
 		info, err = s.Identify(ctx)
 		_ = s.Close()
-		// gRPC keeps only the text of this error. A rejected certificate must not lead to clear text.
-		if err == nil || stream.CodeOf(err) != stream.CodeUnavailable || strings.Contains(err.Error(), "certificate") {
+		// Only a server that does not speak TLS may lead to clear text. gRPC keeps just the text of that error.
+		if err == nil || !strings.Contains(err.Error(), "handshake failed") || strings.Contains(err.Error(), "certificate") {
 			break
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -198,6 +199,10 @@ func (ns *nodes) failed(ctx context.Context, n *node, err error) error {
 
 // translate returns the error of a call with one of the codes that Source documents.
 func (n *node) translate(err error) error {
+	if text := err.Error(); strings.Contains(text, "unexpected HTTP status") || strings.Contains(text, "HTTP/1.1 header") {
+		// This may also be a load balancer without a healthy node.
+		return stream.Errorf(stream.CodeUnavailable, "the server at %s responds with HTTP, not gRPC; if it is an AWS endpoint, write http:// or https:// before it", n.address)
+	}
 	if status.Code(err) == codes.Unimplemented {
 		return stream.Errorf(stream.CodeUnavailable,
 			"the server at %s is not a Runnel with mirrors; for an older release, use its AWS endpoint as the source", n.address)

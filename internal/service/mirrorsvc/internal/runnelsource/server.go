@@ -17,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	mirrorv1 "github.com/runnel-io/runnel/proto/mirror/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -186,17 +187,18 @@ func (s *server) resolve(ctx context.Context, req streamRequest) (stream.StreamI
 	if ok && identity == req.GetIdentity() {
 		return id, nil
 	}
-	return s.resolveLatest(ctx, req)
+	local, err := s.resolveLatest(ctx, req)
+	return local.ID, err
 }
 
-// resolveLatest is resolve without the cache, for calls that go on to use the stream's name.
-func (s *server) resolveLatest(ctx context.Context, req streamRequest) (stream.StreamID, error) {
+// resolveLatest is resolve without the cache.
+func (s *server) resolveLatest(ctx context.Context, req streamRequest) (mirror.Local, error) {
 	local, err := s.broker.Mirrors().Describe(ctx, req.GetStream())
 	if err != nil {
-		return 0, err
+		return local, err
 	}
 	if local.Identity != req.GetIdentity() {
-		return 0, errRecreated(req)
+		return local, errRecreated(req)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -204,15 +206,15 @@ func (s *server) resolveLatest(ctx context.Context, req streamRequest) (stream.S
 		clear(s.identities)
 	}
 	s.identities[local.ID] = local.Identity
-	return local.ID, nil
+	return local, nil
 }
 
 func (s *server) GetProgress(ctx context.Context, req *mirrorv1.GetProgressRequest) (*mirrorv1.GetProgressResponse, error) {
-	id, err := s.resolveLatest(ctx, req)
+	local, err := s.resolveLatest(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	progress, err := s.broker.Mirrors().Progress(ctx, id)
+	progress, err := s.broker.Mirrors().Progress(ctx, local.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -220,15 +222,17 @@ func (s *server) GetProgress(ctx context.Context, req *mirrorv1.GetProgressReque
 	return &mirrorv1.GetProgressResponse{Shards: shards}, err
 }
 
+var errOvertaken = stream.Errorf(stream.CodeUnavailable, "another call has stopped or allowed the stream's writes meanwhile")
+
 func (s *server) SetWrites(ctx context.Context, req *mirrorv1.SetWritesRequest) (*mirrorv1.SetWritesResponse, error) {
-	id, err := s.resolve(ctx, req)
-	if err != nil {
-		return nil, err
+	local, err := s.resolveLatest(ctx, req)
+	if err != nil || local.Role.Epoch != req.GetEpoch() {
+		return nil, cmp.Or[error](err, errOvertaken)
 	}
 	if req.GetStopped() {
-		return &mirrorv1.SetWritesResponse{}, s.broker.Mirrors().StopWrites(ctx, id)
+		return &mirrorv1.SetWritesResponse{}, s.broker.Mirrors().StopWrites(ctx, local.ID)
 	}
-	return &mirrorv1.SetWritesResponse{}, s.broker.Mirrors().AllowWrites(ctx, id)
+	return &mirrorv1.SetWritesResponse{}, s.broker.Mirrors().AllowWrites(ctx, local.ID)
 }
 
 func (s *server) GetStandby(ctx context.Context, req *mirrorv1.GetStandbyRequest) (*mirrorv1.GetStandbyResponse, error) {
@@ -240,8 +244,8 @@ func (s *server) GetStandby(ctx context.Context, req *mirrorv1.GetStandbyRequest
 }
 
 func (s *server) SetStandby(ctx context.Context, req *mirrorv1.SetStandbyRequest) (*mirrorv1.SetStandbyResponse, error) {
-	if _, err := s.resolveLatest(ctx, req); err != nil {
-		return nil, err
+	if local, err := s.resolveLatest(ctx, req); err != nil || (local.Role.State == mirror.Stopped) != req.GetStopped() {
+		return nil, cmp.Or[error](err, errOvertaken)
 	}
 	grpcapi.AuditAs(ctx, s.env.Home.ARN(req.GetStream()))
 	if req.GetStopped() {

@@ -203,7 +203,13 @@ func (s *Source) AllowWrites(ctx context.Context, of mirror.Stream) error {
 }
 
 func (s *Source) setWrites(ctx context.Context, of mirror.Stream, stopped bool) error {
-	_, err := invoke(ctx, s, stopTimeout, rpc.SetWrites, &mirrorv1.SetWritesRequest{Stream: s.prefix + of.Name, Identity: of.Identity, Stopped: stopped})
+	current, err := s.Inspect(ctx, of.Name)
+	if err != nil {
+		return err
+	}
+	_, err = invoke(ctx, s, stopTimeout, rpc.SetWrites, &mirrorv1.SetWritesRequest{
+		Stream: s.prefix + of.Name, Identity: of.Identity, Stopped: stopped, Epoch: current.Role.Epoch,
+	})
 	return err
 }
 
@@ -213,12 +219,12 @@ func (s *Source) Snapshot(ctx context.Context, of mirror.Stream) ([]byte, error)
 	return resp.GetSnapshot(), err
 }
 
-// StopStandby calls Standby.Stop at the source.
+// StopStandby calls Standby.Stop at the source. It must follow StopWrites.
 func (s *Source) StopStandby(ctx context.Context, of mirror.Stream) error {
 	return s.setStandby(ctx, of, true)
 }
 
-// ResumeStandby calls Standby.Resume at the source.
+// ResumeStandby calls Standby.Resume at the source. It must follow AllowWrites.
 func (s *Source) ResumeStandby(ctx context.Context, of mirror.Stream) error {
 	return s.setStandby(ctx, of, false)
 }
