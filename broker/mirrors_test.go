@@ -336,7 +336,9 @@ func TestStoppedStreamStoresNothing(t *testing.T) {
 		ctx, c := t.Context(), &copying{moving: m}
 		once, records := stream.Once{Producer: stream.ProducerID{1}, Sequence: 1}, []PutRecord{{PartitionKey: "k", Data: []byte("x")}}
 		first, err := m.PutOnce(ctx, "s", once, records)
-		m.must(errors.Join(err, m.Mirrors().StopWrites(ctx, m.id.Stream)))
+		m.must(errors.Join(err, m.Mirrors().StopWrites(ctx, m.id.Stream, "b")))
+		c.wantCode("a second stop", m.Mirrors().StopWrites(ctx, m.id.Stream, "c"), stream.CodeFenced)
+		c.wantCode("the abort of another mirror", m.Mirrors().AllowWrites(ctx, m.id.Stream, "c"), stream.CodeFenced)
 		c.checkReadOnly()
 		m.node = m.restart(m.files, m.cfg)
 		m.must(m.Mirrors().Promote(ctx, m.id.Stream)) // a late call
@@ -344,9 +346,24 @@ func TestStoppedStreamStoresNothing(t *testing.T) {
 		if again, err := m.PutOnce(ctx, "s", once, records); err != nil || again[0] != first[0] {
 			t.Errorf("the retry of a stored batch returns %+v, %v", again, err)
 		}
-		m.must(m.Mirrors().AllowWrites(ctx, m.id.Stream))
+		m.must(m.Mirrors().AllowWrites(ctx, m.id.Stream, "b"))
 		if m.put("s", "k", "y"); len(m.readStream("s")) != 2 {
 			t.Error("the stream does not have its two records")
 		}
+	})
+}
+
+func TestCopyAcceptsTheNumberOfAnExpiredRecord(t *testing.T) {
+	withMovingShard(t, Config{}, func(t *testing.T, m *moving) {
+		start := stream.StartingSequence(1000, 0).String()
+		c := &copying{moving: m, source: mirror.Shard{Range: stream.EvenRanges(1)[0], Parent: -1, Adjacent: -1, StartNumber: start}}
+		id, err := c.Mirrors().Create(t.Context(), c.definition("idle"))
+		c.must(err)
+		checkpoint := From{Kind: AtSequence, Sequence: stream.Sequence{CreatedSec: 1000, Position: 9, ArrivedSec: 2000}.String()}
+		_, err = c.Iterator(t.Context(), "idle", "0", checkpoint)
+		c.wantCode("before the mirror has read the shard", err, stream.CodeOverloaded)
+		_, err = c.Mirrors().Append(t.Context(), mirror.Append{Shard: stream.ShardID{Stream: id}, CompleteMs: time.Now().UnixMilli()})
+		c.must(err)
+		c.iterator("idle", 0, checkpoint)
 	})
 }

@@ -95,7 +95,7 @@ func samples() []Command {
 			Limits: l,
 		},
 		&ReshardCopy{Stream: 7, Parents: []Shard{{OriginEnd: "9"}}, Children: []Shard{{ID: stream.ShardID{Index: 3}, Group: 2, Adjacent: -1}}, Limits: l},
-		&SetRole{Stream: 7, From: mirror.Stopped, To: mirror.Writable},
+		&SetRole{Stream: 7, From: mirror.Stopped, To: mirror.Writable, By: "n"},
 	}
 }
 

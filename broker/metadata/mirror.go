@@ -31,6 +31,7 @@ type ReshardCopy struct {
 type SetRole struct {
 	Stream   stream.StreamID
 	From, To mirror.State
+	By       string
 }
 
 func (c *CreateCopy) fields(f *codec) {
@@ -57,6 +58,7 @@ func (c *SetRole) fields(f *codec) {
 	f.StreamID(&c.Stream)
 	f.MirrorState(&c.From)
 	f.MirrorState(&c.To)
+	f.String(&c.By)
 }
 
 func (f *codec) copiedShards(v *[]Shard) {
@@ -161,11 +163,9 @@ func (m *Machine) setRole(c *SetRole) *stream.Error {
 		return err
 	}
 	set := *old.settings
-	if state := set.Mirror.State; state != c.From && state != c.To || c.To == mirror.Copying {
-		return errStale("the change of its role", c.Stream)
+	if err := set.Mirror.Change(c.From, c.To, c.By); err != nil {
+		return err
 	}
-	set.Mirror.State = c.To
-	set.Mirror.Epoch++
 	s := m.configure(old, set)
 	s.Op = &Operation{Kind: OpRole, Step: StepOpen, First: set.Mirror.Epoch}
 	m.put(old, s)

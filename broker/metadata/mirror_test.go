@@ -9,7 +9,7 @@ import (
 
 func TestMirrorFieldsAreAppendedToRows(t *testing.T) {
 	set := &Settings{Mirror: mirror.Role{State: mirror.Copying, Mirror: "m", Source: "s", Epoch: 2}}
-	row := append(encode(new(Settings).fields), 5, 2, 1, 1, 'm', 1, 's')
+	row := append(encode(new(Settings).fields), 5, 2, 1, 1, 'm', 1, 's', 0)
 	if got, err := decodeSettings(1, row); err != nil || got.Mirror != set.Mirror || !bytes.Equal(encode(set.fields), row) {
 		t.Errorf("settings: %+v, %v", got, err)
 	}

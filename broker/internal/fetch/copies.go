@@ -20,6 +20,8 @@ const (
 	copyWait = 3 * time.Second
 	// copyPollInterval paces such waits. An idle mirror advances without a log entry, so nothing wakes them.
 	copyPollInterval = 100 * time.Millisecond
+	// numberSkewSec is how far the time in a foreign number may precede its record's arrival time.
+	numberSkewSec = 10
 )
 
 // Views returns the part of the read path that translates copied records.
@@ -64,12 +66,16 @@ func (svc *Service) handleNumber(ctx context.Context, c numberCall) (stream.Posi
 	if err != nil {
 		return 0, err
 	}
+	completeMs, _ := svc.views.CompleteMs(g.Machine, c.Shard)
 	st, err := svc.confirmedState(ctx, r, g)
 	if err != nil {
 		return 0, err
 	}
 	last := st.Mirror.Get().Last
 	pending := st.Mirror.Copying() && st.Phase != shardlog.Closed && (last.Number != "" || last.Position == 0)
+	if seq, err := stream.ParseSequence(c.Number); err == nil && seq.ArrivedSec+numberSkewSec < completeMs/1000 {
+		pending = false // its record had expired, or it is the number of none
+	}
 	if pending && c.Number != r.Shard.OriginStart && mirror.CompareNumbers(c.Number, last.Number) > 0 {
 		return 0, errNotCopied(r, "sequence number "+c.Number)
 	}

@@ -14,24 +14,28 @@ type roleCall struct {
 	Stream stream.StreamID `json:"Stream"`
 	From   mirror.State    `json:"From"`
 	To     mirror.State    `json:"To"`
+	By     string          `json:"By"`
 }
 
 // Promote implements mirror.Streams.
 func (svc *Service) Promote(ctx context.Context, id stream.StreamID) error {
-	return svc.setRole(ctx, roleCall{id, mirror.Copying, mirror.Writable})
+	return svc.setRole(ctx, roleCall{id, mirror.Copying, mirror.Writable, ""})
 }
 
 // StopWrites implements mirror.Streams.
-func (svc *Service) StopWrites(ctx context.Context, id stream.StreamID) error {
-	return svc.setRole(ctx, roleCall{id, mirror.Writable, mirror.Stopped})
+func (svc *Service) StopWrites(ctx context.Context, id stream.StreamID, by string) error {
+	return svc.setRole(ctx, roleCall{id, mirror.Writable, mirror.Stopped, by})
 }
 
 // AllowWrites implements mirror.Streams.
-func (svc *Service) AllowWrites(ctx context.Context, id stream.StreamID) error {
-	return svc.setRole(ctx, roleCall{id, mirror.Stopped, mirror.Writable})
+func (svc *Service) AllowWrites(ctx context.Context, id stream.StreamID, by string) error {
+	return svc.setRole(ctx, roleCall{id, mirror.Stopped, mirror.Writable, by})
 }
 
 func (svc *Service) setRole(ctx context.Context, c roleCall) error {
+	if len(c.By) > mirror.MaxIdentityBytes {
+		return invalid("the identity of a mirror can have at most %d bytes", mirror.MaxIdentityBytes)
+	}
 	if err := svc.cluster.RequireVersion(ctx, metadata.VersionRepair, "a mirror"); err != nil {
 		return err
 	}

@@ -9,6 +9,8 @@ type Role struct {
 	// Both stay after a promotion.
 	Mirror string `json:"mirror,omitempty"`
 	Source string `json:"source,omitempty"`
+	// StoppedBy names the mirror that has stopped the stream. It is empty for an operator of this cluster.
+	StoppedBy string `json:"stoppedBy,omitempty"`
 	// Epoch rises with each change of State, so that the shards can ignore a late command.
 	Epoch uint32 `json:"epoch,omitempty"`
 }
@@ -35,5 +37,21 @@ func (s State) ReadOnly(subject string) *stream.Error {
 	case Stopped:
 		return stream.Errorf(stream.CodeInUse, "%s is read-only, because its mirror in another cluster is taking its place. Use that cluster.", subject)
 	}
+	return nil
+}
+
+// Change makes a transition on behalf of a mirror, or of an operator if by is empty. It can be repeated.
+// Only one mirror can stop a stream, or two copies could both take its place.
+func (r *Role) Change(from, to State, by string) *stream.Error {
+	switch {
+	case r.State != from && r.State != to || to == Copying:
+		return stream.Errorf(stream.CodeUnavailable, "the role of the stream was changed at the same time")
+	case r.State == Stopped && by != "" && by != r.StoppedBy:
+		return stream.Errorf(stream.CodeFenced, "the stream has been stopped for another mirror")
+	}
+	if r.State, r.StoppedBy = to, ""; to == Stopped {
+		r.StoppedBy = by
+	}
+	r.Epoch++
 	return nil
 }

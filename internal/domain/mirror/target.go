@@ -32,9 +32,11 @@ type Streams interface {
 	Promote(ctx context.Context, id stream.StreamID) error
 
 	// StopWrites makes a writable stream reject puts and reshards. No record is stored after it has returned.
-	StopWrites(ctx context.Context, id stream.StreamID) error
+	// by names a mirror, and the call fails with CodeFenced if anyone else has stopped the stream. It is empty
+	// for an operator of this cluster, who overrides them.
+	StopWrites(ctx context.Context, id stream.StreamID, by string) error
 	// AllowWrites reverses StopWrites.
-	AllowWrites(ctx context.Context, id stream.StreamID) error
+	AllowWrites(ctx context.Context, id stream.StreamID, by string) error
 
 	// Describe describes a stream of this cluster as a source.
 	Describe(ctx context.Context, name string) (Local, error)

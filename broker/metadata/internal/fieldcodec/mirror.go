@@ -14,6 +14,7 @@ func (f *Codec) AddedRole(tag byte, v *mirror.Role) {
 		f.MirrorState(&v.State)
 		f.String(&v.Mirror)
 		f.String(&v.Source)
+		f.String(&v.StoppedBy)
 	}
 }
 

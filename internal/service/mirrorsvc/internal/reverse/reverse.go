@@ -154,7 +154,7 @@ func (r *reversal) loadProgress(ctx context.Context) error {
 
 // stop returns the state after the last write.
 func (r *reversal) stop(ctx context.Context) (*reversal, error) {
-	if err := r.Broker.Mirrors().StopWrites(ctx, r.local.ID); err != nil {
+	if err := r.Broker.Mirrors().StopWrites(ctx, r.local.ID, ""); err != nil {
 		return nil, err
 	}
 	if err := r.Standby.Stop(ctx, r.name); err != nil {

@@ -156,7 +156,7 @@ func (s *Server) AllowStreamWrites(ctx context.Context, req *runnelv1.AllowStrea
 	grpcapi.AuditAs(ctx, s.Env.Home.ARN(name))
 	local, err := s.Env.Broker.Mirrors().Describe(ctx, name)
 	if err == nil && local.Role.Epoch != 0 {
-		err = s.Env.Broker.Mirrors().AllowWrites(ctx, local.ID)
+		err = s.Env.Broker.Mirrors().AllowWrites(ctx, local.ID, "")
 	}
 	if err != nil {
 		return nil, err

@@ -230,9 +230,9 @@ func (s *server) SetWrites(ctx context.Context, req *mirrorv1.SetWritesRequest) 
 		return nil, cmp.Or[error](err, errOvertaken)
 	}
 	if req.GetStopped() {
-		return &mirrorv1.SetWritesResponse{}, s.broker.Mirrors().StopWrites(ctx, local.ID)
+		return &mirrorv1.SetWritesResponse{}, s.broker.Mirrors().StopWrites(ctx, local.ID, "")
 	}
-	return &mirrorv1.SetWritesResponse{}, s.broker.Mirrors().AllowWrites(ctx, local.ID)
+	return &mirrorv1.SetWritesResponse{}, s.broker.Mirrors().AllowWrites(ctx, local.ID, "")
 }
 
 func (s *server) GetStandby(ctx context.Context, req *mirrorv1.GetStandbyRequest) (*mirrorv1.GetStandbyResponse, error) {
