@@ -90,6 +90,8 @@ func (s *script) GetMirror(context.Context, *runnelv1.GetMirrorRequest, ...grpc.
 func TestAwait(t *testing.T) {
 	type mirrors = []*runnelv1.Mirror
 	type streams = []*runnelv1.MirrorStream
+	afterASecond := func(m *runnelv1.Mirror) (string, error) { return catchingUp(m, time.Second) }
+	earlier := &runnelv1.MirrorStream{Progress: &runnelv1.MirrorProgress{CaughtUp: true, LagMs: 1500}}
 	current := &runnelv1.MirrorStream{Progress: &runnelv1.MirrorProgress{CaughtUp: true}}
 	for name, tc := range map[string]struct {
 		pending func(*runnelv1.Mirror) (string, error)
@@ -99,10 +101,11 @@ func TestAwait(t *testing.T) {
 		"promoted after an outage": {beingPromoted, mirrors{{State: promoting}, nil, {State: promoted}}, cli.ExitOK},
 		"aborted by someone else":  {beingPromoted, mirrors{{State: promoting}, {State: aborting}}, cli.ExitInUse},
 		"never promoted":           {beingPromoted, mirrors{{State: promoting}}, cli.ExitUnavailable},
-		"caught up":                {catchingUp, mirrors{{}, {Streams: streams{current}}}, cli.ExitOK},
-		"no stream":                {catchingUp, mirrors{{}}, cli.ExitUnavailable},
-		"one stream behind":        {catchingUp, mirrors{{Streams: streams{{}, current}}}, cli.ExitUnavailable},
-		"one stream stopped":       {catchingUp, mirrors{{Streams: streams{{}, {State: stopped}}}}, cli.ExitInUse},
+		"caught up":                {afterASecond, mirrors{{}, {Streams: streams{current}}}, cli.ExitOK},
+		"caught up earlier":        {afterASecond, mirrors{{Streams: streams{earlier}}}, cli.ExitUnavailable},
+		"no stream":                {afterASecond, mirrors{{}}, cli.ExitUnavailable},
+		"one stream behind":        {afterASecond, mirrors{{Streams: streams{{}, current}}}, cli.ExitUnavailable},
+		"one stream stopped":       {afterASecond, mirrors{{Streams: streams{{}, {State: stopped}}}}, cli.ExitInUse},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var notes strings.Builder

@@ -56,7 +56,9 @@ With --wait, the exit code is 10 if the mirror is paused or a stream has stopped
 		}
 		m := resp.GetMirror()
 		if c.Wait {
-			if m, err = c.await(ctx, req, "The mirror continues in the background.", catchingUp); err != nil {
+			began := time.Now()
+			pending := func(m *runnelv1.Mirror) (string, error) { return catchingUp(m, time.Since(began)) }
+			if m, err = c.await(ctx, req, "The mirror continues in the background.", pending); err != nil {
 				return err
 			}
 		}
@@ -67,7 +69,9 @@ With --wait, the exit code is 10 if the mirror is paused or a stream has stopped
 	})
 }
 
-func catchingUp(m *runnelv1.Mirror) (waitingFor string, _ error) {
+// catchingUp also compares the lag with the time waited, because the read that reached the end of a shard
+// may be older than the records that were put just before the command.
+func catchingUp(m *runnelv1.Mirror, waited time.Duration) (waitingFor string, _ error) {
 	if m.GetState() == promoted {
 		return "", nil
 	}
@@ -81,8 +85,8 @@ func catchingUp(m *runnelv1.Mirror) (waitingFor string, _ error) {
 		if s.GetState() == stopped {
 			return "", wrongState("stream %s has stopped: %s", s.GetName(), s.GetProblem())
 		}
-		if p := s.GetProgress(); !p.GetCaughtUp() && waitingFor == "" {
-			waitingFor = fmt.Sprintf("stream %s: %s", s.GetName(), cmp.Or(s.GetProblem(), backlogText(p)+" copied, "+lagText(p)+" behind"))
+		if p := s.GetProgress(); (!p.GetCaughtUp() || p.GetLagMs() > waited.Milliseconds()) && waitingFor == "" {
+			waitingFor = fmt.Sprintf("stream %s: %s", s.GetName(), cmp.Or(s.GetProblem(), backlogText(p)+", "+lagText(p)+" behind"))
 		}
 	}
 	return waitingFor, nil
