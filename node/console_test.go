@@ -96,7 +96,10 @@ func (u *consoleUser) grpc(method string, req proto.Message) *http.Response {
 	message, err := proto.Marshal(req)
 	u.must(err)
 	frame := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...)
-	return u.post("api/runnel.v1."+method, frame, func(r *http.Request) { r.Header.Set("Content-Type", "application/grpc-web+proto") })
+	if !strings.Contains(method, ".") {
+		method = "runnel.v1." + method
+	}
+	return u.post("api/"+method, frame, func(r *http.Request) { r.Header.Set("Content-Type", "application/grpc-web+proto") })
 }
 
 // preview returns once a streaming call that reads "orders" has begun to respond.
@@ -188,6 +191,7 @@ func TestConsoleWithoutKeys(t *testing.T) {
 	u.want(u.grpc("ClusterService/GetClusterStatus", nil), "standalone node")
 	u.wantCode(u.grpc("ClusterService/ChangeCluster", nil), codes.PermissionDenied)
 	u.wantCode(u.grpc("BackupService/ListSegments", nil), codes.Unimplemented)
+	u.wantCode(u.grpc("runnel.mirror.v1.SourceService/GetStandby", nil), codes.Unimplemented)
 	u.wantCode(u.grpc("RecordService/Subscribe", nil), codes.Unimplemented)
 	u.header.Set("X-Forwarded-For", "127.0.0.1")
 	u.wantCode(u.grpc("ClusterService/GetClusterStatus", nil), codes.PermissionDenied)

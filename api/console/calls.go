@@ -21,9 +21,9 @@ import (
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 )
 
-// withheld are the prefixes of methods that the console does not serve. Keys and backups contain
-// secrets that would outlast a session.
-var withheld = []string{"/runnel.v1.KeyService/", "/runnel.v1.BackupService/", "/runnel.v1.StreamRestoreService/"}
+// withheld are the prefixes of methods that the console does not serve. Keys, backups and what a
+// standby copies contain secrets that would outlast a session.
+var withheld = []string{"/runnel.v1.KeyService/", "/runnel.v1.BackupService/", "/runnel.v1.StreamRestoreService/", "/runnel.mirror.v1."}
 
 // listKeys is served although its service is withheld, because it returns no secrets.
 const listKeys = "/runnel.v1.KeyService/ListKeys"
