@@ -50,12 +50,15 @@ func TestEveryGraphHasData(t *testing.T) {
 		{"delivery", "create", "refused", "--from", "orders", "--destination", failing},
 		{"app", "create", "filter", "--source", "orders", "--column", "n INTEGER", "--sql", "SELECT STREAM n FROM orders", "--start"},
 		{"function", "deploy", "audit", handler, "--stream", "orders"},
+		{"stream", "create", "audits"},
 		{"stream", "create", "jobs", "--mode", "on-demand"},
 		{"queue", "create", "billing", "--stream", "jobs"},
 	} {
 		dev.CLI().MustRun(t, args...)
 	}
-	admins := []string{nodes[0].Admin, nodes[1].Admin, nodes[2].Admin, certified(t, runnel, dir)}
+	other := certified(t, runnel, dir)
+	other.CLI().MustRun(t, "mirror", "create", "standby", "--from", dev.GRPC, "--stream", "audits")
+	admins := []string{nodes[0].Admin, nodes[1].Admin, nodes[2].Admin, other.Admin}
 	source := watch(t, prometheus, dir, admins)
 	work(t, nodes[1])
 
@@ -80,13 +83,13 @@ func TestEveryGraphHasData(t *testing.T) {
 	documented(ctx, t, admins)
 }
 
-// certified runs a node of its own that has a certificate and tiered storage, and tells its admin address.
-func certified(t *testing.T, runnel processes.Program, dir string) string {
+// certified runs a node of its own that has a certificate and tiered storage, and may mirror the cluster.
+func certified(t *testing.T, runnel processes.Program, dir string) *processes.Node {
 	t.Helper()
 	certs := filepath.Join(dir, "certs")
 	runnel.MustRun(t, "cert", "cluster", "one", "--cert-dir", certs)
 	return processes.StartDev(t, runnel, "--tier-to", filepath.Join(dir, "tier"), "--quotas", "on", "--log-level", "error",
-		"--http-tls-cert", filepath.Join(certs, "server-one.crt"), "--http-tls-key", filepath.Join(certs, "server-one.key")).Admin
+		"--http-tls-cert", filepath.Join(certs, "server-one.crt"), "--http-tls-key", filepath.Join(certs, "server-one.key"), "--delivery-local")
 }
 
 // server is the address of a Prometheus.

@@ -42,6 +42,20 @@ var streams = board{"runnel-streams", "Runnel: streams", []row{
 			[]line{{`sum by (stream) (runnel_stream_uncompressed_bytes` + ofStreams + `) / (` + storedBytes + ` > 0)`, "{{stream}}"}},
 		},
 	}},
+	{"Mirrors", []graph{
+		{
+			"Mirror lag", units.Seconds, "The period of records that a forced promotion could lose. If it grows, run `runnel mirror status` before it reaches the source's retention.",
+			[]line{{`max by (mirror, stream) (runnel_mirror_lag_seconds)`, "{{mirror}} {{stream}}"}},
+		},
+		{
+			"Mirror lag in records", units.Short, "An estimate unless the source is a Runnel. Compare it with the copy rate to see how long catching up will take.",
+			[]line{{`max by (mirror, stream) (runnel_mirror_lag_records)`, "{{mirror}} {{stream}}"}},
+		},
+		{
+			"Records copied", units.RecordsPerSecond, "If this stays below the source's write rate, check the network between the sites, or raise the mirror's --read-share.",
+			[]line{{`max by (mirror, stream) (rate(runnel_mirror_copied_records_total[1m]))`, "{{mirror}} {{stream}}"}},
+		},
+	}},
 	{"AWS API", []graph{
 		{
 			"Requests", units.RequestsPerSecond, "Requests by operation. Many GetRecords calls that return no records mean that consumers poll more often than necessary.",

@@ -147,6 +147,13 @@ groups:
         annotations:
           summary: "SQL application {{ $labels.application }} cannot read or write. Run 'runnel app describe' for the reason."
 
+      - alert: RunnelMirrorBehind
+        expr: max by (mirror) (runnel_mirror_lag_seconds) > 60
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind. Losing its source now would lose those records."
+
       - alert: RunnelApplicationBehind
         expr: max by (application) (runnel_sql_lag_seconds) > 900
         for: 15m
@@ -255,6 +262,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A delivery stream is paused or keeps failing. Run 'runnel cluster status'."
+
+      - alert: RunnelMirrorStalled
+        expr: max by (kind) (runnel_health_conditions{kind="mirror_stalled"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A mirror has stopped copying a stream, or keeps failing. Run 'runnel cluster status'."
+
+      - alert: RunnelMirrorGap
+        expr: max by (kind) (runnel_health_conditions{kind="mirror_gap"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Records expired at a mirror's source before they were copied. Run 'runnel cluster status'."
 
       - alert: RunnelCatalogFilling
         expr: max by (kind) (runnel_health_conditions{kind="catalog_filling"}) > 0

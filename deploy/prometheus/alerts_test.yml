@@ -270,6 +270,8 @@ tests:
       - {series: 'runnel_health_conditions{kind="expired_unread", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="paused_by_restore", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="trigger_stalled", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="mirror_stalled", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="mirror_gap", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="queue_stalled", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="capture_stalled", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="subscription_stalled", instance="a"}', values: "2x70"}
@@ -352,6 +354,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kind: delivery_stalled}
             exp_annotations: {summary: "A delivery stream is paused or keeps failing. Run 'runnel cluster status'."}
+      - alertname: RunnelMirrorStalled
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: mirror_stalled}
+            exp_annotations: {summary: "A mirror has stopped copying a stream, or keeps failing. Run 'runnel cluster status'."}
+      - alertname: RunnelMirrorGap
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: critical, kind: mirror_gap}
+            exp_annotations: {summary: "Records expired at a mirror's source before they were copied. Run 'runnel cluster status'."}
       - alertname: RunnelCatalogFilling
         eval_time: 65m
         exp_alerts:
@@ -372,3 +384,18 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations: {summary: "a rejects writes because its disk is full."}
+
+  - interval: 1m
+    input_series: # the lagging mirror moves to another node, and later catches up
+      - {series: 'runnel_mirror_lag_seconds{mirror="east", stream="orders", instance="a"}', values: "120x5 stale"}
+      - {series: 'runnel_mirror_lag_seconds{mirror="east", stream="orders", instance="b"}', values: "_x6 120x9 0x10"}
+      - {series: 'runnel_mirror_lag_seconds{mirror="east", stream="clicks", instance="b"}', values: "1x30"}
+      - {series: 'runnel_mirror_lag_seconds{mirror="west", stream="logs", instance="b"}', values: "1x5 300x6 1x20"}
+    alert_rule_test:
+      - {alertname: RunnelMirrorBehind, eval_time: 9m}
+      - alertname: RunnelMirrorBehind
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, mirror: east}
+            exp_annotations: {summary: "Mirror east is 2m 0s behind. Losing its source now would lose those records."}
+      - {alertname: RunnelMirrorBehind, eval_time: 18m}
