@@ -74,6 +74,7 @@ test("every section fits a narrow screen", async ({ page }) => {
     "Alarms",
     "Roles",
     "Keys",
+    "Mirrors",
     "Cluster",
   ]) {
     await page.getByRole("button", { name: "Menu" }).click();

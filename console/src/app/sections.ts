@@ -31,6 +31,7 @@ export const sections: Section[] = [
   { id: "alarms", label: "Alarms", icon: "alarms", service: "metrics" },
   { id: "roles", label: "Roles", icon: "roles", service: "identity" },
   { id: "keys", label: "Keys", icon: "keys" },
+  { id: "mirrors", label: "Mirrors", icon: "copy", service: "mirrors" },
   { id: "cluster", label: "Cluster", icon: "cluster" },
 ];
 
