@@ -203,7 +203,8 @@ func TestOnlyOperatorsManageMirrors(t *testing.T) {
 	target.key = user
 	for _, line := range []string{
 		"list", "status move", "verify move", "pause move", "resume move", "delete move", "accept-gaps move", "sync-leases move",
-		"update move --allow-clear-text", "promote move", "promote move --abort", "reverse back --yes --stream orders --from " + source.Endpoint(),
+		"update move --allow-clear-text", "promote move", "promote move --abort", "allow-writes orders",
+		"reverse back --yes --stream orders --from " + source.Endpoint(),
 	} {
 		target.rejects("mirror "+line, exitFailed, "not authorized")
 	}
