@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -11,7 +12,8 @@ import (
 const AllShards = -1
 
 // Cursor divides the records of a stream into earlier and later ones. Positions number the records
-// of a Raft group across its shards, so its size does not depend on the number of shards.
+// of a Raft group across its shards, so its size does not depend on the number of shards, unless a
+// mirror has copied the stream.
 type Cursor struct {
 	Stream   stream.StreamID `json:"stream"`
 	Shard    int64           `json:"shard"`
@@ -19,9 +21,47 @@ type Cursor struct {
 	SinceMs  int64           `json:"sinceMs,omitempty"` // excludes records that arrived earlier
 	// Groups lacks the groups in which all records are later ones.
 	Groups map[uint32]Cut `json:"groups,omitempty"`
+	// Shards has the places in a copied stream, by group and shard. Copied positions are ordered only
+	// within a shard, so a scan of such a stream ignores those of Groups.
+	Shards map[uint32]map[uint32]Cut `json:"shards,omitempty"`
 }
 
-// Cut is a cursor's place in one group.
+// At returns a forward cursor at a position of one shard.
+func At(s *metadata.Stream, sh *metadata.Shard, p stream.Position) Cursor {
+	c := Cursor{Stream: s.ID, Shard: int64(sh.ID.Index)}.clone()
+	// A shard's positions rise across its groups, so the same position divides its records in each.
+	for _, group := range sh.Groups() {
+		c.set(piece{group, sh.ID.Index, s.Settings().Mirror.Copied()}, Cut{At: p})
+	}
+	return c
+}
+
+// piece identifies the records that a shard has in one group.
+type piece struct {
+	group, index uint32
+	copied       bool // a mirror created the stream
+}
+
+func (c Cursor) cut(p piece) Cut {
+	if p.copied {
+		return c.Shards[p.group][p.index]
+	}
+	return c.Groups[p.group]
+}
+
+// set changes a cursor that clone has returned.
+func (c Cursor) set(p piece, cut Cut) {
+	switch {
+	case !p.copied:
+		c.Groups[p.group] = cut
+	case c.Shards[p.group] == nil:
+		c.Shards[p.group] = map[uint32]Cut{p.index: cut}
+	default:
+		c.Shards[p.group][p.index] = cut
+	}
+}
+
+// Cut is a cursor's place in one group, or in one of its shards.
 type Cut struct {
 	At stream.Position `json:"at"` // the first position of the later records
 	// Done is how many parts of the next record, an aggregate, have been consumed.
@@ -33,7 +73,11 @@ type Cut struct {
 func (c Cursor) clone() Cursor {
 	groups := make(map[uint32]Cut, len(c.Groups))
 	maps.Copy(groups, c.Groups)
-	c.Groups = groups
+	shards := make(map[uint32]map[uint32]Cut, len(c.Shards))
+	for group, cuts := range c.Shards {
+		shards[group] = maps.Clone(cuts)
+	}
+	c.Groups, c.Shards = groups, shards
 	return c
 }
 
@@ -45,7 +89,7 @@ func (c Cursor) Reversed() Cursor {
 
 const (
 	tokenVersion  = 1
-	maxTokenBytes = 64 << 10
+	maxTokenBytes = 1 << 20 // a copied stream takes up to 35 bytes for each shard
 )
 
 // Token encodes the cursor. Tokens grant no access, so they are not signed.

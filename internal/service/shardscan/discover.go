@@ -31,3 +31,14 @@ func Find(ctx context.Context, b *broker.Broker, name string) (*metadata.Stream,
 	}
 	return meta, nil
 }
+
+// Locate returns the position at which a read of a shard would begin, and charges no quota. Only the
+// broker can resolve the foreign sequence numbers of a copied stream.
+func Locate(ctx context.Context, b *broker.Broker, name string, shard uint32, from stream.From) (stream.Position, error) {
+	s, err := b.Subscribe(ctx, name, stream.ShardName(shard), from)
+	if err != nil {
+		return 0, err
+	}
+	defer s.Close()
+	return s.Idle().Next, nil
+}

@@ -27,12 +27,12 @@ type Record struct {
 	stream.Record
 	stream.Stamp
 	Done  uint32 // see Cut
-	group uint32
+	piece piece
 }
 
 // shard is what a scan has not passed of a shard's records in one group: the positions [from, before).
 type shard struct {
-	index, group uint32
+	piece
 	from, before stream.Position
 	// boundMs is the arrival time of the next record if located is set. Otherwise the next record
 	// comes no sooner in the scan, so the shard need not be read until the scan gets there.
@@ -58,12 +58,15 @@ type Scanner struct {
 func (s *Snapshot) Scan(c Cursor) *Scanner {
 	sc := &Scanner{broker: s.broker, cursor: c.clone(), queue: queue{backward: c.Backward}}
 	for i, group := range s.groups {
-		from, before := c.Groups[group].At, s.extents[i].Next
-		if c.Backward {
-			from, before = s.start.Groups[group].At, c.Groups[group].At
-		}
 		for _, e := range s.extents[i].Shards {
-			sh := &shard{index: e.Index, group: group, from: max(from, e.First), before: min(before, e.Last+1), readBytes: firstReadBytes}
+			p := piece{group, e.Index, s.copied}
+			from, before := c.cut(p).At, s.extents[i].Next
+			if c.Backward {
+				from, before = s.start.cut(p).At, c.cut(p).At
+			} else if s.copied {
+				before = e.Last + 1
+			}
+			sh := &shard{piece: p, from: max(from, e.First), before: min(before, e.Last+1), readBytes: firstReadBytes}
 			if c.Backward {
 				sh.boundMs = e.LastMs
 			}
@@ -85,7 +88,7 @@ func (sc *Scanner) CursorWithin(r *Record, parts uint32) Cursor {
 	if c.Backward {
 		cut.At++
 	}
-	c.Groups[r.group] = cut
+	c.set(r.piece, cut)
 	return c
 }
 
@@ -108,10 +111,10 @@ func (sc *Scanner) Next(ctx context.Context) (*Record, error) {
 	if sc.cursor.Backward {
 		ahead, behind = behind, ahead
 	}
-	if cut := sc.cursor.Groups[r.group]; cut.At == ahead {
+	if cut := sc.cursor.cut(r.piece); cut.At == ahead {
 		r.Done = cut.Done
 	}
-	sc.cursor.Groups[r.group] = Cut{At: behind}
+	sc.cursor.set(r.piece, Cut{At: behind})
 	return r, nil
 }
 
@@ -130,7 +133,7 @@ func (sc *Scanner) openBlock() {
 		}
 		sequence := stream.Sequence{CreatedSec: sh.createdSec, Position: position, ArrivedSec: sh.boundMs / 1000, Shard: sh.index}
 		stamp := stream.Stamp{Sequence: sequence, ArrivedMs: sh.boundMs, Encrypted: block.Encrypted()}
-		sc.block = append(sc.block, Record{Record: record, Stamp: stamp, group: sh.group})
+		sc.block = append(sc.block, Record{Record: record, Stamp: stamp, piece: sh.piece})
 	}
 	if sc.pending = sc.block; sc.cursor.Backward {
 		slices.Reverse(sc.pending)
@@ -228,7 +231,11 @@ func (q *queue) Pop() any {
 
 func (q *queue) Less(i, j int) bool {
 	a, b := q.shards[i], q.shards[j]
-	order := cmp.Or(cmp.Compare(a.boundMs, b.boundMs), cmp.Compare(a.group, b.group))
+	order := cmp.Compare(a.boundMs, b.boundMs)
+	if a.copied { // a child's index is greater than its parents', but its positions need not be
+		order = cmp.Or(order, cmp.Compare(a.index, b.index))
+	}
+	order = cmp.Or(order, cmp.Compare(a.group, b.group))
 	if q.backward {
 		return cmp.Or(order, cmp.Compare(a.before, b.before)) > 0
 	}

@@ -4,7 +4,8 @@
 // ordered by arrival time, Raft group and position. Arrival times never decrease within a group, so a
 // scan passes each group's records by position, and one position for each group is enough to resume it.
 // The groups of a shard that has moved are scanned separately. Its arrival times rise at each move, which
-// keeps its records in order.
+// keeps its records in order. A stream that a mirror has copied has its source's positions and times, so it is
+// ordered by arrival time, shard and position, and resumed with a position for each shard.
 //
 // To keep reading as the stream grows and is resharded, call [Follower.Read] in a loop, and store its
 // Offsets. A service that schedules its own reads finds shards with [Readable] and waits with [Await].
@@ -27,6 +28,7 @@ import (
 type Snapshot struct {
 	broker  *broker.Broker
 	start   Cursor
+	copied  bool
 	groups  []uint32
 	extents []broker.Extents // of each of groups
 }
@@ -46,10 +48,15 @@ func Take(ctx context.Context, b *broker.Broker, start Cursor) (*Snapshot, error
 		}
 	}
 	s := &Snapshot{broker: b, start: start, groups: slices.Sorted(maps.Keys(groups)), extents: make([]broker.Extents, len(groups))}
+	s.copied = meta.Settings().Mirror.Copied()
 	var calls errgroup.Group
 	for i, group := range s.groups {
+		req := broker.ExtentsRequest{Group: group, Stream: start.Stream, Shard: start.Shard}
+		if !s.copied {
+			req.From = start.Groups[group].At
+		}
 		calls.Go(supervise.ErrFunc(ctx, func() (err error) {
-			s.extents[i], err = b.Extents(ctx, broker.ExtentsRequest{Group: group, Stream: start.Stream, Shard: start.Shard, From: start.Groups[group].At})
+			s.extents[i], err = b.Extents(ctx, req)
 			return err
 		}))
 	}
@@ -63,6 +70,11 @@ func (s *Snapshot) End() Cursor {
 		// A deposed leader can be behind the one that was asked before.
 		if e := s.extents[i]; e.Next >= end.Groups[group].At {
 			end.Groups[group] = Cut{At: e.Next, Records: e.Records}
+		}
+		for _, e := range s.extents[i].Shards {
+			if p := (piece{group, e.Index, s.copied}); s.copied && e.Last+1 >= end.cut(p).At {
+				end.set(p, Cut{At: e.Last + 1})
+			}
 		}
 	}
 	return end
