@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/service/shardscan"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -358,5 +359,11 @@ func (f *Feed) checkRetention(b *Batch, nowMs int64) {
 		b.Reject(b.Bound, b.Expired, nil)
 		cursor.ReadMs = horizonMs
 	}
-	cursor.ReadMs = max(cursor.ReadMs, nowMs-b.BehindMs)
+	readMs := nowMs - b.BehindMs
+	if s.Settings().Mirror.State == mirror.Copying { // its next records may have arrived long ago
+		if readMs = min(readMs, f.reader.WatermarkMs()); readMs < horizonMs {
+			return
+		}
+	}
+	cursor.ReadMs = max(cursor.ReadMs, readMs)
 }
