@@ -141,7 +141,7 @@ func assemble(cfg Config, deps Deps) *Broker {
 	})
 	b.repair = repair.New(repair.Config{
 		Groups: b.groups, Controller: b.controller, Host: deps.Host, Kinds: deps.kinds(), Tier: deps.Tier, Node: deps.Node,
-		ScrubPeriod: cmp.Or(cfg.ScrubPeriod, damage.DefaultScrubPeriod),
+		ScrubPeriod: cmp.Or(cfg.ScrubPeriod, damage.DefaultScrubPeriod), Views: b.fetch.Views(),
 	})
 	b.groups.Repair, b.export.AwaitRepair = b.repair, b.repair.Await
 	cluster.Handle(b.cluster, callService, b.handleService)

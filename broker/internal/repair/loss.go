@@ -3,11 +3,10 @@ package repair
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/gaps"
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
-	"github.com/runnel-io/runnel/broker/internal/salvage"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/damage"
@@ -22,26 +21,26 @@ func isLost(err error) bool {
 // outcome collects what one attempt could not repair.
 type outcome struct {
 	accept *acceptance // may be nil
-	lost   gaps
+	lost   gaps.List
 	groups []uint32
 
 	acceptedBefore []stream.StreamID
-	passed         gaps // their placeholders are not stored yet
-	postponed      bool // some placeholders cannot be stored until another stream's loss is accepted
+	passed         gaps.List // their placeholders are not stored yet
+	postponed      bool      // some placeholders cannot be stored until another stream's loss is accepted
 }
 
 // stored records that the placeholders so far are durable.
 func (o *outcome) stored() {
-	if len(o.passed.all) > 0 {
-		o.accept.accepted.join(o.passed.all...)
+	if !o.passed.Empty() {
+		o.accept.accepted.Join(o.passed)
 	}
-	o.passed = gaps{}
+	o.passed = gaps.List{}
 }
 
 // postpone records that the placeholders so far were dropped, so their records still cannot be passed.
 func (o *outcome) postpone() {
-	o.lost.join(o.passed.all...)
-	o.passed, o.postponed = gaps{}, o.postponed || len(o.passed.all) > 0
+	o.lost.Join(o.passed)
+	o.passed, o.postponed = gaps.List{}, o.postponed || !o.passed.Empty()
 }
 
 func (o *outcome) concern(group uint32) {
@@ -57,87 +56,11 @@ func (o *outcome) accepts(id stream.StreamID) bool {
 // acceptance is an operator's permission to replace a stream's lost records with placeholders.
 type acceptance struct {
 	stream   stream.StreamID
-	accepted gaps
+	accepted gaps.List
 }
 
-type gap struct {
-	group       uint32
-	shard       stream.ShardID
-	first, last stream.Position
-	previous    stream.Position // as in salvage.Block
-	records     uint64
-}
-
-// gaps joins the consecutive blocks of each shard.
-type gaps struct {
-	all    []gap
-	latest map[stream.ShardID]int
-}
-
-func (g *gaps) add(group uint32, blocks ...salvage.Block) {
-	for _, b := range blocks {
-		one := gap{group: group, shard: b.Shard, first: b.First, last: b.Last, previous: b.Previous}
-		if b.Size > 0 {
-			one.records = uint64(b.Last - b.First + 1)
-		}
-		g.join(one)
-	}
-}
-
-func (g *gaps) join(more ...gap) {
-	if g.latest == nil {
-		g.latest = map[stream.ShardID]int{}
-	}
-	for _, next := range more {
-		if i, ok := g.latest[next.shard]; ok && g.all[i].group == next.group && (g.all[i].last == next.previous || g.all[i].last+1 == next.first) {
-			g.all[i].last, g.all[i].records = next.last, g.all[i].records+next.records
-		} else {
-			g.latest[next.shard], g.all = len(g.all), append(g.all, next)
-		}
-	}
-}
-
-// splitAtMoves removes from a gap the positions at which its shard was in other groups. A segment or an
-// object can have records from before a shard left and from after it returned; those between are not lost.
-func (s *Service) splitAtMoves(g gap) (pieces []gap) {
-	known, ok := s.cluster.Metadata().StreamByID(g.shard.Stream)
-	if !ok {
-		return []gap{g}
-	}
-	sh, ok := known.Shard(g.shard.Index)
-	if !ok || sh.History == nil {
-		return []gap{g}
-	}
-	for first, last := range salvage.RangesIn(sh.History, g.group, g.first, g.last) {
-		pieces = append(pieces, gap{group: g.group, shard: g.shard, first: first, last: last})
-	}
-	if len(pieces) == 0 || pieces[0].first == g.first && pieces[0].last == g.last {
-		return []gap{g} // only an undivided gap has a known number of records
-	}
-	return pieces
-}
-
-// describe names gaps for an operator. A sequence number contains its record's arrival time, which is lost
-// too, so the bounds have the least and the greatest time.
-func (s *Service) describe(all []gap) (described []damage.Gap) {
-	var pieces []gap
-	for _, g := range all {
-		pieces = append(pieces, s.splitAtMoves(g)...)
-	}
-	for _, g := range pieces {
-		name, bound := fmt.Sprintf("#%d", g.shard.Stream), stream.Sequence{Shard: g.shard.Index, Position: g.first}
-		if known, ok := s.cluster.Metadata().StreamByID(g.shard.Stream); ok {
-			name = known.Name
-		}
-		if replica := s.cfg.Groups.Get(g.group); replica != nil {
-			state, _ := replica.Machine.Shard(g.shard)
-			bound.CreatedSec = state.CreatedSec
-		}
-		first := bound.String()
-		bound.Position = g.last
-		described = append(described, damage.Gap{Stream: name, Shard: g.shard.Name(), First: first, Last: bound.Gap().String(), Records: g.records})
-	}
-	return described
+func (s *Service) describe(ctx context.Context, list gaps.List, accepted bool) []damage.Gap {
+	return gaps.Namer{Groups: s.cfg.Groups, Views: s.cfg.Views}.Describe(ctx, list, accepted)
 }
 
 // callAccept asks a node to pass over the known losses of a stream, and returns them.
@@ -162,8 +85,8 @@ func (s *Service) AcceptLoss(ctx context.Context, name string) (accepted []damag
 	}
 	// One node at a time, so that the others copy its placeholders and every gap is reported once.
 	for _, node := range s.nodes() {
-		gaps, err := cluster.AtNode(ctx, s.cluster, node.node, callAccept, found.ID)
-		if accepted = append(accepted, gaps...); err != nil && node.needed {
+		closed, err := cluster.AtNode(ctx, s.cluster, node.node, callAccept, found.ID)
+		if accepted = append(accepted, closed...); err != nil && node.needed {
 			return accepted, stream.Errorf(stream.CodeUnavailable, "node %s must take part, because it may have a copy; start or replace it: %v", node.node, err)
 		}
 	}
@@ -191,7 +114,7 @@ func (s *Service) handleAccept(ctx context.Context, id stream.StreamID) ([]damag
 			}
 		}
 	}
-	accepted := s.describe(accept.accepted.all)
+	accepted := s.describe(ctx, accept.accepted, true)
 	for _, g := range accepted {
 		s.log.Warn("an operator has accepted the loss of records", "stream", g.Stream, "shard", g.Shard, "first", g.First, "last", g.Last)
 	}

@@ -100,11 +100,11 @@ func (s *Service) repairObject(ctx context.Context, what ledger.Subject, out *ou
 		return s.giveUp(ctx, g.ID, tierstate.Discard, *o)
 	}
 	if !out.accepts(o.Stream) {
-		out.lost.add(g.ID, contentsOf(g, *o)...)
+		out.lost.Add(g.ID, contentsOf(g, *o)...)
 		return nil
 	}
 	if err = s.giveUp(ctx, g.ID, tierstate.Lose, *o); err == nil {
-		out.passed.add(g.ID, contentsOf(g, *o)...)
+		out.passed.Add(g.ID, contentsOf(g, *o)...)
 		out.stored()
 	}
 	return err

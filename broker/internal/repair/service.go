@@ -20,6 +20,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/salvage"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/shardview"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/cluster/controller"
@@ -35,6 +36,7 @@ import (
 // Config holds the dependencies of a Service.
 type Config struct {
 	Groups     *shardgroup.Service
+	Views      *shardview.Service
 	Controller *controller.Controller
 	Host       *raftlog.Host
 	Kinds      kind.Set
@@ -171,10 +173,10 @@ func (s *Service) attempt(ctx context.Context, what ledger.Subject, accept *acce
 	if out.postponed && !slices.Contains(e.Accepted, accept.stream) {
 		s.ledger.Update(what, func(e *ledger.Entry) { e.Accepted = append(slices.Clip(e.Accepted), accept.stream) })
 	}
-	if err == nil && len(out.lost.all) > 0 {
+	if err == nil && !out.lost.Empty() {
 		err = ledger.ErrLost
 	}
-	s.ledger.Record(e, err, out.groups, s.describe(out.lost.all))
+	s.ledger.Record(e, err, out.groups, s.describe(ctx, out.lost, false))
 	return err
 }
 

@@ -27,7 +27,7 @@ func (s *Service) repairTable(ctx context.Context, file uint64, out *outcome) er
 	if out.groups = s.groupsOf(spans); err == nil {
 		err = s.refillAll(ctx, spans, out, true)
 	}
-	if err == nil && len(out.lost.all) == 0 {
+	if err == nil && out.lost.Empty() {
 		var rest []storage.Span
 		if rest, err = s.spansOf(file); err == nil {
 			err = s.refillAll(ctx, rest, out, false)
@@ -38,7 +38,7 @@ func (s *Service) repairTable(ctx context.Context, file uint64, out *outcome) er
 		// A restart waits for peers to verify their tables, so it must not hold up this node's tables.
 		s.ledger.Note(ledger.Subject{Class: ledger.Node, Number: file, Name: ownRowsName}, fmt.Errorf("table %06d.sst is corrupt: %w", file, err))
 	}
-	if err == nil && len(spans) > 0 && len(out.lost.all) == 0 {
+	if err == nil && len(spans) > 0 && out.lost.Empty() {
 		s.repairs.Add(1)
 	}
 	return err

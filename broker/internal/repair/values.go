@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/repair/internal/gaps"
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/salvage"
 	"github.com/runnel-io/runnel/broker/shardlog"
@@ -114,7 +115,7 @@ func (s *Service) repairFile(ctx context.Context, file uint32, out *outcome) err
 		if err != nil {
 			group, _ := key.GroupOf(k)
 			out.concern(group)
-			out.passed = gaps{}
+			out.passed = gaps.List{}
 		}
 		out.stored()
 		if err != nil && !isLost(err) {
@@ -265,7 +266,7 @@ func (s *Service) reconstruct(ctx context.Context, row salvage.Row, silent error
 	}
 	missing := row.Missing()
 	if len(missing) > 0 && !out.accepts(row.Key.Shard.Stream) {
-		out.lost.add(row.Key.Group, missing...)
+		out.lost.Add(row.Key.Group, missing...)
 		return nil, ledger.ErrLost
 	}
 	ms, err := previousMs()
@@ -275,6 +276,6 @@ func (s *Service) reconstruct(ctx context.Context, row salvage.Row, silent error
 	if value, _ = row.Encode(ms); !salvage.Intact(row.Key.Append(nil), value) {
 		return nil, fmt.Errorf("the index of group %d does not describe the row at position %d", row.Key.Group, row.Key.First)
 	}
-	out.passed.add(row.Key.Group, missing...)
+	out.passed.Add(row.Key.Group, missing...)
 	return value, nil
 }

@@ -1,0 +1,40 @@
+package shardview
+
+import (
+	"context"
+
+	"github.com/runnel-io/runnel/internal/domain/mirror"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// Before returns the last copied record that it finds stored in [lo, hi), or the zero Place. The stamps of lost
+// copies are lost with them, so only their neighbors can show where they were.
+func (v *View) Before(ctx context.Context, lo, hi stream.Position) (last mirror.Place) {
+	for at := lo; lo < hi && ctx.Err() == nil; at = lo + (hi-lo)/2 {
+		blocks, _ := v.readStored(ctx, at, 0, 1, 1)
+		if len(blocks) == 0 || blocks[0].Header().First >= hi {
+			hi = at
+			continue
+		}
+		lo = blocks[0].Last() + 1
+		_, _ = v.searchBlock(ctx, blocks[0], func(p *mirror.Place) bool { // after an error, an earlier record is still a bound
+			last = *p
+			return false
+		})
+	}
+	return last
+}
+
+// After returns the first copied record that is stored after a position. ok is false if there is none, or if
+// it cannot be read.
+func (v *View) After(ctx context.Context, stored stream.Position) (_ mirror.Stored, ok bool) {
+	if stored >= v.copies.StoredLast || ctx.Err() != nil {
+		return mirror.Stored{}, false
+	}
+	blocks, _ := v.readStored(ctx, stored+1, 0, 1, 1)
+	if len(blocks) == 0 {
+		return mirror.Stored{}, false
+	}
+	found, err := v.searchBlock(ctx, blocks[0], func(*mirror.Place) bool { return true })
+	return found.record, err == nil && found.at > stored
+}
