@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -41,6 +42,7 @@ func parseDefinition(encoded []byte, nowMs int64) (c *metadata.BeginRestore, ope
 	}
 	set := &c.Settings
 	set.SwitchedMs, set.RekeyedMs, set.Queues = nil, nil, 0 // BeginRestoreLocal replaces the data keys
+	set.Mirror = mirror.Role{}
 	openShards, err = checkLineage(c.Shards)
 	return c, openShards, err
 }

@@ -36,6 +36,8 @@ type Part struct {
 	Blocks      [][]byte     `json:"Blocks"` // as the backup has them
 	Checkpoints []Checkpoint `json:"Checkpoints"`
 	Close       bool         `json:"Close"` // the shard has children, and no more records
+	// CopiedBlocks is how many of the first blocks a mirror had copied.
+	CopiedBlocks uint32 `json:"CopiedBlocks,omitempty"`
 }
 
 // Checkpoint is a consumer group's progress. It must be in the part that has the first unprocessed
@@ -45,6 +47,9 @@ type Checkpoint struct {
 	Processed uint64 `json:"Processed"` // a number of the shard's records
 	Finished  bool   `json:"Finished"`
 	Note      []byte `json:"Note"`
+	// CopiedNext, unless it is 0, is a position of a mirror's source that takes the place of Processed. Such a
+	// checkpoint may be in any part.
+	CopiedNext stream.Position `json:"CopiedNext,omitempty"`
 }
 
 type groupWrite struct {
@@ -133,6 +138,9 @@ func parseParts(s *metadata.Stream, parts []Part) (parsed []*parsedPart, bytes i
 		var ok bool
 		if p.shard, ok = s.Shard(p.Shard); !ok {
 			return nil, 0, invalid("stream %s has no %s", s.Name, stream.ShardName(p.Shard))
+		}
+		if uint64(p.CopiedBlocks) > uint64(len(p.Blocks)) {
+			return nil, 0, invalid("a part of %s has %d blocks, so %d cannot be copies", p.shard.ID.Name(), len(p.Blocks), p.CopiedBlocks)
 		}
 		for _, encoded := range p.Blocks {
 			block, err := stream.ParseStoredBlock(encoded)

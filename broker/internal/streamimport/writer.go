@@ -86,7 +86,7 @@ func (w *writer) decode(p *parsedPart) (err error) {
 			return invalid("cannot expand a block of %s: %v", p.shard.ID.Name(), err)
 		}
 	}
-	return nil
+	return w.decodeCopies(p)
 }
 
 func (w *writer) open(ctx context.Context, sh *metadata.Shard) error {

@@ -53,11 +53,14 @@ func (s *server) WriteStreamRestore(ctx context.Context, req *runnelv1.WriteStre
 func partOf(p *runnelv1.RestorePart) broker.RestorePart {
 	return broker.RestorePart{
 		Shard: p.GetShard(), Offset: p.GetOffset(), Blocks: p.GetBlocks(), Checkpoints: lists.Map(p.GetCheckpoints(), checkpointOf), Close: p.GetClose(),
+		CopiedBlocks: p.GetCopiedBlocks(),
 	}
 }
 
 func checkpointOf(c *runnelv1.RestoreCheckpoint) broker.RestoreCheckpoint {
-	return broker.RestoreCheckpoint{Group: c.GetGroup(), Processed: c.GetProcessed(), Finished: c.GetFinished(), Note: c.GetNote()}
+	return broker.RestoreCheckpoint{
+		Group: c.GetGroup(), Processed: c.GetProcessed(), Finished: c.GetFinished(), Note: c.GetNote(), CopiedNext: stream.Position(c.GetCopiedNext()),
+	}
 }
 
 func (s *server) FinishStreamRestore(ctx context.Context, req *runnelv1.FinishStreamRestoreRequest) (*runnelv1.FinishStreamRestoreResponse, error) {

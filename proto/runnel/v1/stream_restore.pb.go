@@ -230,7 +230,9 @@ type RestorePart struct {
 	Blocks      [][]byte             `protobuf:"bytes,3,rep,name=blocks,proto3" json:"blocks,omitempty"`
 	Checkpoints []*RestoreCheckpoint `protobuf:"bytes,4,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`
 	// The shard has children, and no more records.
-	Close         bool `protobuf:"varint,5,opt,name=close,proto3" json:"close,omitempty"`
+	Close bool `protobuf:"varint,5,opt,name=close,proto3" json:"close,omitempty"`
+	// How many of the first blocks a mirror had copied. Their partition keys have a prefix.
+	CopiedBlocks  uint32 `protobuf:"varint,6,opt,name=copied_blocks,json=copiedBlocks,proto3" json:"copied_blocks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -300,14 +302,24 @@ func (x *RestorePart) GetClose() bool {
 	return false
 }
 
+func (x *RestorePart) GetCopiedBlocks() uint32 {
+	if x != nil {
+		return x.CopiedBlocks
+	}
+	return 0
+}
+
 // RestoreCheckpoint belongs in the part that has the first unprocessed record, or else in the shard's last.
 type RestoreCheckpoint struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
 	// The number of the shard's records that the consumer group has processed.
-	Processed     uint64 `protobuf:"varint,2,opt,name=processed,proto3" json:"processed,omitempty"`
-	Finished      bool   `protobuf:"varint,3,opt,name=finished,proto3" json:"finished,omitempty"`
-	Note          []byte `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
+	Processed uint64 `protobuf:"varint,2,opt,name=processed,proto3" json:"processed,omitempty"`
+	Finished  bool   `protobuf:"varint,3,opt,name=finished,proto3" json:"finished,omitempty"`
+	Note      []byte `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
+	// If not 0, the source's position of the next copied record, which takes the place of processed. The cluster
+	// saves such a checkpoint from the first part that reaches the position, and ignores it in the others.
+	CopiedNext    uint64 `protobuf:"varint,5,opt,name=copied_next,json=copiedNext,proto3" json:"copied_next,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -368,6 +380,13 @@ func (x *RestoreCheckpoint) GetNote() []byte {
 		return x.Note
 	}
 	return nil
+}
+
+func (x *RestoreCheckpoint) GetCopiedNext() uint64 {
+	if x != nil {
+		return x.CopiedNext
+	}
+	return 0
 }
 
 // WriteStreamRestoreResponse confirms that all parts are durable.
@@ -539,18 +558,21 @@ const file_runnel_v1_stream_restore_proto_rawDesc = "" +
 	"\x05parts\x18\x04 \x03(\v2\x16.runnel.v1.RestorePartR\x05parts\x1a;\n" +
 	"\rDataKeysEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xa9\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xce\x01\n" +
 	"\vRestorePart\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x16\n" +
 	"\x06blocks\x18\x03 \x03(\fR\x06blocks\x12>\n" +
 	"\vcheckpoints\x18\x04 \x03(\v2\x1c.runnel.v1.RestoreCheckpointR\vcheckpoints\x12\x14\n" +
-	"\x05close\x18\x05 \x01(\bR\x05close\"w\n" +
+	"\x05close\x18\x05 \x01(\bR\x05close\x12#\n" +
+	"\rcopied_blocks\x18\x06 \x01(\rR\fcopiedBlocks\"\x98\x01\n" +
 	"\x11RestoreCheckpoint\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x1c\n" +
 	"\tprocessed\x18\x02 \x01(\x04R\tprocessed\x12\x1a\n" +
 	"\bfinished\x18\x03 \x01(\bR\bfinished\x12\x12\n" +
-	"\x04note\x18\x04 \x01(\fR\x04note\"\x1c\n" +
+	"\x04note\x18\x04 \x01(\fR\x04note\x12\x1f\n" +
+	"\vcopied_next\x18\x05 \x01(\x04R\n" +
+	"copiedNext\"\x1c\n" +
 	"\x1aWriteStreamRestoreResponse\"|\n" +
 	"\x1aFinishStreamRestoreRequest\x12\x1b\n" +
 	"\tstream_id\x18\x01 \x01(\x04R\bstreamId\x12\x18\n" +

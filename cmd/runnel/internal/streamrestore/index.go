@@ -26,6 +26,7 @@ type shard struct {
 	extents     []extent     // by position; they do not overlap
 	checkpoints []checkpoint // by position
 	horizonMs   int64        // records that arrived earlier had expired
+	copies      copies
 }
 
 // extent is a range of a shard's positions whose records are all in one container.
@@ -86,7 +87,8 @@ func (x *indexer) finish() {
 	horizonMs := x.Stream.HorizonMs(x.timeMs)
 	x.shards = slices.DeleteFunc(x.shards, func(sh *shard) bool { return sh.Phase == metadata.Closed && sh.ClosedMs < horizonMs })
 	for _, sh := range x.shards {
-		sh.horizonMs = max(sh.horizonMs, x.timeMs-int64(x.Stream.RetentionHours)*3_600_000)
+		retainedMs := x.timeMs - int64(x.Stream.RetentionHours)*3_600_000
+		sh.horizonMs, sh.copies.horizonMs = max(sh.horizonMs, retainedMs), max(sh.copies.horizonMs, retainedMs)
 		sh.extents = slices.DeleteFunc(sh.extents, func(e extent) bool { return e.in.lastMs < sh.horizonMs })
 		slices.SortFunc(sh.extents, compareExtents)
 		slices.SortFunc(sh.checkpoints, func(a, b checkpoint) int { return cmp.Compare(a.Next, b.Next) })
@@ -146,6 +148,9 @@ func (x *indexer) readGroup(ctx context.Context, g backup.Group) error {
 			st, ok := m.Shard(sh.ID)
 			if ok && st.Phase != shardlog.Deleting {
 				sh.horizonMs = max(sh.horizonMs, st.FloorMs)
+				if copied := st.Mirror.Get(); copied.StoredLast != 0 {
+					sh.copies = copies{storedLast: copied.StoredLast, last: copied.Last, horizonMs: copied.FloorMs}
+				}
 				sh.addExtents(g.Group, extents[sh.ID.Index])
 			}
 			if sh.Group == g.Group && sh.Phase == metadata.Open && st.Phase != shardlog.Open {
@@ -242,8 +247,9 @@ func (x *indexer) addTieredExtents(ctx context.Context, g backup.Group, state st
 // continues across an absence if the shard has returned to the same segment.
 func (sh *shard) addExtents(group uint32, extents []extent) {
 	slices.SortFunc(extents, compareExtents)
-	after := sh.History.Dropped()
+	after := sh.copies.stored(sh.History.Dropped())
 	for _, span := range append(slices.Clone(sh.History.Earlier()), spans.Span{Group: sh.Group, Last: stream.MaxPosition}) {
+		span.Last = sh.copies.stored(span.Last)
 		for i, e := range extents {
 			if i+1 < len(extents) {
 				e.last = min(e.last, extents[i+1].first-1)

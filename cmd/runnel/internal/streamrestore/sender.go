@@ -38,37 +38,60 @@ func (s *sender) add(ctx context.Context, c *cursor, b stream.Block) error {
 		return nil
 	case h.ArrivedMs < c.horizonMs:
 		return nil
+	case b.Last() <= c.copies.storedLast:
+		return s.addCopied(ctx, c, b)
 	}
 	var checkpoints []*runnelv1.RestoreCheckpoint
 	for len(c.checkpoints) > 0 && c.checkpoints[0].Next <= b.Last() {
 		checkpoints = append(checkpoints, c.popCheckpoint(uint64(max(c.checkpoints[0].Next, h.First)-h.First)))
 	}
 	if c.records+uint64(h.Count) > c.stored {
-		part, err := s.part(ctx, c, max(b.ExpandedSize(), len(b.Encoded()))+commandBytes*len(checkpoints))
+		part, err := s.addBlock(ctx, c, b, len(checkpoints))
 		if err != nil {
 			return err
 		}
-		part.Blocks = append(part.Blocks, bytes.Clone(b.Encoded()))
 		part.Checkpoints = append(part.Checkpoints, checkpoints...)
-		if key, ok := s.settings.DataKey(b.KeyNumber()); ok {
-			s.request.DataKeys[key.Number] = key.Wrapped
-		}
 	}
-	c.records += uint64(h.Count)
-	s.count(b)
+	s.count(c, tallyOf(b))
 	return nil
 }
 
-func (s *sender) count(b stream.Block) {
-	h, r := b.Header(), s.result
-	if r.Records == 0 || h.ArrivedMs < r.FirstArrivalMs {
-		r.FirstArrivalMs = h.ArrivedMs
+// addBlock adds a block to a part that also has room for some checkpoints.
+func (s *sender) addBlock(ctx context.Context, c *cursor, b stream.Block, checkpoints int) (*runnelv1.RestorePart, error) {
+	part, err := s.part(ctx, c, max(b.ExpandedSize(), len(b.Encoded()))+commandBytes*checkpoints)
+	if err != nil {
+		return nil, err
 	}
-	r.LastArrivalMs = max(r.LastArrivalMs, h.ArrivedMs)
-	r.Records += uint64(h.Count)
-	r.Bytes += int64(h.Bytes)
-	if b.Sealed() && s.settings.KeyID == "" {
-		r.Decrypted += uint64(h.Count)
+	part.Blocks = append(part.Blocks, bytes.Clone(b.Encoded()))
+	if key, ok := s.settings.DataKey(b.KeyNumber()); ok {
+		s.request.DataKeys[key.Number] = key.Wrapped
+	}
+	return part, nil
+}
+
+// tally describes the records of a block.
+type tally struct {
+	records                uint64
+	bytes, firstMs, lastMs int64
+	sealed                 bool
+}
+
+func tallyOf(b stream.Block) tally {
+	h := b.Header()
+	return tally{records: uint64(h.Count), bytes: int64(h.Bytes), firstMs: h.ArrivedMs, lastMs: h.ArrivedMs, sealed: b.Sealed()}
+}
+
+func (s *sender) count(c *cursor, t tally) {
+	r := s.result
+	if r.Records == 0 || t.firstMs < r.FirstArrivalMs {
+		r.FirstArrivalMs = t.firstMs
+	}
+	r.LastArrivalMs = max(r.LastArrivalMs, t.lastMs)
+	c.records += t.records
+	r.Records += t.records
+	r.Bytes += t.bytes
+	if t.sealed && s.settings.KeyID == "" {
+		r.Decrypted += t.records
 	}
 	if s.progress != nil {
 		s.progress(r.Bytes)
