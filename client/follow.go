@@ -267,13 +267,18 @@ func (f *Follower) learn(children []Child) error {
 // shards lists and remembers all shards. It asks until a node knows of the shard newest, because a node
 // that lags behind omits the latest shards, which the caller would take for expired ones.
 func (f *Follower) shards(newest string) ([]ShardInfo, error) {
+	f.mu.Lock()
+	keys := f.listed[newest].Range
+	f.mu.Unlock()
+	// A greater ID with other keys proves nothing, because a mirror may copy reshards in another order.
+	current := func(s ShardInfo) bool { return s.ID >= newest && overlap(s.Range, keys) }
 	for n := 1; ; n++ {
 		shards, err := f.client.ListShards(f.ctx, f.name, ShardFilter{})
 		if err == nil {
 			err = f.remember(shards)
 		}
 		switch code := stream.CodeOf(err); {
-		case err == nil && slices.ContainsFunc(shards, func(s ShardInfo) bool { return s.ID >= newest }):
+		case err == nil && slices.ContainsFunc(shards, current):
 			return shards, nil
 		case err == nil:
 			f.client.routing.failed(f.client.routing.guide.Load())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
@@ -39,7 +40,8 @@ func delayShard(index uint32) grpc.DialOption {
 }
 
 // A reshard from three shards to two splits shard 1 and merges its halves with shards 0 and 2. A node that
-// has missed it lists neither half, which must not pass for their expiry.
+// has missed it lists neither half, which must not pass for their expiry. For a copy, it may also list a
+// greater ID from a reshard of other keys.
 func TestFollowKeepsTheOrderDespiteAStaleListOfShards(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		var staleLists atomic.Int32
@@ -47,11 +49,13 @@ func TestFollowKeepsTheOrderDespiteAStaleListOfShards(t *testing.T) {
 			grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 				err := invoke(ctx, method, req, resp, cc, opts...)
 				if list, ok := resp.(*runnelv1.ListShardsResponse); ok && err == nil && staleLists.Add(-1) >= 0 {
-					list.Shards = list.GetShards()[:3]
+					unrelated := proto.CloneOf(list.GetShards()[0])
+					unrelated.Id = stream.ShardName(99)
+					list.Shards = append(list.GetShards()[:3], unrelated)
 				}
 				return err
 			}),
-			delayShard(1)))
+			delayShard(0), delayShard(1)))
 		testcluster.Create(t, c, "s", 3)
 		f, err := c.Follow(t.Context(), "s", client.Horizon())
 		if err != nil {
