@@ -223,6 +223,11 @@ func (svc *Service) parseSequence(r shardgroup.ShardRef, text, call string) (str
 			"Invalid StartingSequenceNumber. It encodes %s, while it was used in a call to a shard with %s",
 			stream.ShardName(seq.Shard), r.Shard.ID.Name())
 	}
+	// A number without times is a bare position. The Spark connector seeks by position, and cannot derive a
+	// copy's own numbers from the foreign ones that it is shown.
+	if seq.CreatedSec == 0 && seq.ArrivedSec == 0 && r.Stream.Settings().Mirror.Copied() {
+		return seq, nil
+	}
 	// The creation second is greater than that of any shard with this index in
 	// an earlier stream of the same name.
 	if seq.CreatedSec != r.Shard.CreatedSec {

@@ -63,12 +63,12 @@ class Planner:
         first = min(ends.values(), key=lambda end: end.issued_ms)
         self.latest = Offset(first.incarnation, first.issued_ms, self._stream.retention_ms(), positions)
 
-    def at(self, bound: Bound) -> Offset:
+    def at(self, bound: Bound, await_copy: bool = True) -> Offset:
         """Returns the offset of a bound. It is never after self.latest."""
         latest = self.latest
         if bound == "latest":
             return latest
-        found = _by_shard(self._shards, lambda shard: self._stream.locate(shard, bound).position)
+        found = _by_shard(self._shards, lambda shard: self._stream.locate(shard, bound, await_copy).position)
         time_ms = max(0 if bound == "earliest" else bound, latest.time_ms - latest.retention_ms)
         positions = {shard: min(position, latest.position(shard)) for shard, position in found.items()}
         return replace(latest, time_ms=min(time_ms, latest.time_ms), positions=positions)
@@ -97,7 +97,7 @@ class Planner:
         # The span begins at the oldest unread record, so pauses in the stream cost no batches.
         heads = _by_shard(ready, lambda shard: self._stream.get(shard, start.position(shard.id), 1)["Records"])
         oldest_ms = min((arrival_ms(records[0]) for records in heads.values() if records), default=start.time_ms)
-        end = self.latest if span_ms is None else self.at(oldest_ms + span_ms)
+        end = self.latest if span_ms is None else self.at(oldest_ms + span_ms, await_copy=False)
         held = {shard: start.position(shard) for shard in waiting if start.position(shard) < end.position(shard)}
         return replace(end, positions=end.positions | held, time_ms=oldest_ms) if held else end
 

@@ -50,12 +50,9 @@ def records(stream: Stream, work: ShardRange) -> Iterator[Json]:
     while position < work.stop:
         page = stream.get(work.shard, position, min(_PAGE_RECORDS, work.stop - position), iterator)
         iterator = page.get("NextShardIterator")
-        for record in page["Records"]:
-            position = position_of(record) + 1
-            if position > work.stop:
-                return
-            yield record
         if page["Records"]:
+            position = stream.position_after(work.shard, page)
+            yield from page["Records"] if position <= work.stop else _before_stop(stream, work, page["Records"])
             backoff = stream.backoff()
             continue
         # The shard had a record at stop - 1 or later when the range was planned. An empty page means that
@@ -66,6 +63,17 @@ def records(stream: Stream, work: ShardRange) -> Iterator[Json]:
             return
         if not backoff.wait():
             raise TimeoutError(f"{work.shard.id} of stream {stream.name} has records after position {position} but returns none")
+
+
+def _before_stop(stream: Stream, work: ShardRange, page: list[Json]) -> list[Json]:
+    """Cuts a page whose last record is beyond the range."""
+    if not work.shard.copied:
+        return [record for record in page if position_of(record) < work.stop]
+    backoff = stream.backoff()
+    while not (beyond := stream.get(work.shard, work.stop, 1)["Records"]):  # another replica may be behind
+        if not backoff.wait():
+            raise TimeoutError(f"{work.shard.id} of stream {stream.name} has records after position {work.stop} but returns none")
+    return [record for record in page if int(record["SequenceNumber"]) < int(beyond[0]["SequenceNumber"])]
 
 
 def batches(stream: Stream, work: ShardRange, unpack: bool) -> Iterator[pa.RecordBatch]:

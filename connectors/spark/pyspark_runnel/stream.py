@@ -4,13 +4,16 @@
 A position orders the records of a shard. Positions increase but have gaps. Spark must know where a batch
 ends before it reads the batch, which the Kinesis API does not say. Runnel's iterators (docs/format/tokens.md)
 and sequence numbers contain the position, so the driver can plan batches without reading their records.
+
+A stream that a mirror has copied may show its source's numbers, which contain no position. Such a stream
+accepts a bare position in place of a number, and an iterator gives the position of a number.
 """
 
 import base64
 import random
 import struct
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import boto3
@@ -24,6 +27,7 @@ Json = dict[str, Any]
 FIRST_POSITION = 1
 _POSITION_SHIFT = 80  # within a sequence number
 _ITERATOR = struct.Struct(">B4xQQ4xQ")  # version, time of issue, stream incarnation, position
+_NOT_COPIED = "has not yet copied"
 THROTTLED = ("ProvisionedThroughputExceededException", "LimitExceededException", "ThrottlingException")
 
 
@@ -33,6 +37,13 @@ class Shard:
     starting_sequence: int
     parents: tuple[str, ...]
     closed: bool
+    copied: bool = False
+
+    def sequence(self, position: int) -> str:
+        """Returns a number that stands for a position."""
+        index = int(self.id.rpartition("-")[2])
+        bare = 2 << 184 | index % 16 << 144 | index << 4 | 2  # the layout's version and the shard, but no times
+        return str((bare if self.copied else self.starting_sequence) | position << _POSITION_SHIFT)
 
 
 @dataclass(frozen=True)
@@ -44,7 +55,15 @@ class Location:
     position: int
 
 
+def _location(iterator: str) -> Location:
+    content = base64.urlsafe_b64decode(iterator + "==")
+    if len(content) < _ITERATOR.size or content[0] != 1:
+        raise RuntimeError("unknown shard iterator format: the endpoint is not Runnel, or needs a newer pyspark-runnel")
+    return Location(*_ITERATOR.unpack_from(content)[1:])
+
+
 def position_of(record: Json) -> int:
+    """Returns the position of a record of a stream that is not a copy."""
     return (int(record["SequenceNumber"]) >> _POSITION_SHIFT) & (2**64 - 1)
 
 
@@ -89,11 +108,12 @@ class Stream:
         self._connection = connection
         self._address = {"StreamARN" if self.name.startswith("arn:") else "StreamName": self.name}
         self._node = random.randrange(len(connection.endpoints))
+        self._copied: bool | None = None
 
     def backoff(self) -> Backoff:
         return Backoff(self._connection.retry_seconds)
 
-    def _call(self, operation: str, **request: Any) -> Json:
+    def _call(self, operation: str, await_copy: bool = True, **request: Any) -> Json:
         backoff, endpoints = self.backoff(), self._connection.endpoints
         while True:
             node = self._node
@@ -103,7 +123,7 @@ class Stream:
             except exceptions.ClientError as error:
                 status = error.response["ResponseMetadata"]["HTTPStatusCode"]
                 temporary = status >= 500 or status == 408 or error.response["Error"]["Code"] in THROTTLED
-                if not temporary or not backoff.wait():
+                if not temporary or (not await_copy and _NOT_COPIED in str(error)) or not backoff.wait():
                     raise
             except (exceptions.ConnectionError, exceptions.HTTPClientError):
                 if not backoff.wait():
@@ -125,28 +145,51 @@ class Stream:
                 closed = "EndingSequenceNumber" in numbers
                 shards.append(Shard(shard["ShardId"], int(numbers["StartingSequenceNumber"]), parents, closed))
             if "NextToken" not in page:
-                return shards
+                break
             request = {"NextToken": page["NextToken"]}
+        if self._copied is None:
+            self._copied = self._accepts_bare_positions(shards[-1])
+        return [replace(shard, copied=self._copied) for shard in shards]
+
+    def _accepts_bare_positions(self, shard: Shard) -> bool:
+        try:
+            self._iterator(shard, "AT_SEQUENCE_NUMBER", StartingSequenceNumber=replace(shard, copied=True).sequence(FIRST_POSITION))
+        except exceptions.ClientError as error:
+            if error.response["Error"]["Code"] != "InvalidArgumentException":
+                raise
+            return False
+        return True
 
     def _iterator(self, shard: Shard, kind: str, **place: Any) -> str:
         response = self._call("get_shard_iterator", ShardId=shard.id, ShardIteratorType=kind, **self._address, **place)
         return str(response["ShardIterator"])
 
-    def locate(self, shard: Shard, bound: Bound) -> Location:
-        """Returns the position of the first retained record at or after a bound, or else the shard's end."""
+    def locate(self, shard: Shard, bound: Bound, await_copy: bool = True) -> Location:
+        """Returns the position of the first retained record at or after a bound, or else the shard's end.
+
+        Without await_copy, a time that a mirror has not reached also gives the end.
+        """
         if bound == "latest":
             iterator = self._iterator(shard, "LATEST")
         else:
             try:
-                iterator = self._iterator(shard, "AT_TIMESTAMP", Timestamp=0 if bound == "earliest" else bound / 1000)
+                seconds = 0 if bound == "earliest" else bound / 1000
+                iterator = self._iterator(shard, "AT_TIMESTAMP", await_copy=await_copy, Timestamp=seconds)
             except exceptions.ClientError as error:
-                if "currentTimestampInMillis" not in str(error):
+                if "currentTimestampInMillis" not in str(error) and (await_copy or _NOT_COPIED not in str(error)):
                     raise
                 return self.locate(shard, "latest")  # the time is ahead of the shard's clock
-        content = base64.urlsafe_b64decode(iterator + "==")
-        if len(content) < _ITERATOR.size or content[0] != 1:
-            raise RuntimeError("unknown shard iterator format: the endpoint is not Runnel, or needs a newer pyspark-runnel")
-        return Location(*_ITERATOR.unpack_from(content)[1:])
+        return _location(iterator)
+
+    def position_after(self, shard: Shard, page: Json) -> int:
+        """Returns the position after the last record of a page that has one."""
+        last = page["Records"][-1]
+        if not shard.copied:
+            return position_of(last) + 1
+        iterator = page.get("NextShardIterator") or self._iterator(
+            shard, "AFTER_SEQUENCE_NUMBER", StartingSequenceNumber=last["SequenceNumber"]
+        )
+        return _location(iterator).position
 
     def get(self, shard: Shard, position: int, limit: int, iterator: str | None = None) -> Json:
         """Returns a page of records from a position. An iterator for that position saves a call."""
@@ -156,8 +199,7 @@ class Stream:
             except exceptions.ClientError as error:
                 if error.response["Error"]["Code"] != "ExpiredIteratorException":
                     raise
-        sequence = shard.starting_sequence | position << _POSITION_SHIFT
-        iterator = self._iterator(shard, "AT_SEQUENCE_NUMBER", StartingSequenceNumber=str(sequence))
+        iterator = self._iterator(shard, "AT_SEQUENCE_NUMBER", StartingSequenceNumber=shard.sequence(position))
         return self._call("get_records", ShardIterator=iterator, Limit=limit)
 
     def put(self, records: list[Json]) -> list[Json]:
