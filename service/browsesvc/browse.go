@@ -80,7 +80,7 @@ func (b *browse) run(ctx context.Context, req *runnelv1.BrowseRecordsRequest) (e
 	if err != nil {
 		return err
 	}
-	from, err := startOf(meta, req)
+	from, err := b.startOf(ctx, meta, req)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (b *browse) run(ctx context.Context, req *runnelv1.BrowseRecordsRequest) (e
 }
 
 // startOf returns the cursor that a request names. Without a start, only its stream and shard are set.
-func startOf(meta *metadata.Stream, req *runnelv1.BrowseRecordsRequest) (c shardscan.Cursor, err error) {
+func (s *server) startOf(ctx context.Context, meta *metadata.Stream, req *runnelv1.BrowseRecordsRequest) (c shardscan.Cursor, err error) {
 	shard := int64(shardscan.AllShards)
 	if req.GetShard() != "" {
 		index, err := stream.ParseShardName(req.GetShard())
@@ -119,7 +119,9 @@ func startOf(meta *metadata.Stream, req *runnelv1.BrowseRecordsRequest) (c shard
 	}
 	switch start := req.GetStart().(type) {
 	case *runnelv1.BrowseRecordsRequest_Sequence:
-		c, err = cursorAt(meta, start.Sequence)
+		if c, err = cursorAt(meta, start.Sequence); err != nil && meta.Settings().Mirror.Copied() {
+			c, err = s.cursorInCopy(ctx, meta, shard, start.Sequence)
+		}
 	case *runnelv1.BrowseRecordsRequest_Token:
 		c, err = shardscan.ParseToken(start.Token)
 	default:

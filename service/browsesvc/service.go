@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/service/shardscan"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service"
@@ -69,10 +70,18 @@ func cursorAt(meta *metadata.Stream, sequence string) (shardscan.Cursor, error) 
 	if seq == seq.Gap() { // a continuation number stands after the record at its position
 		seq.Position++
 	}
-	// A shard's positions rise across its groups, so the same position divides its records in each.
-	cuts := map[uint32]shardscan.Cut{}
-	for _, group := range sh.Groups() {
-		cuts[group] = shardscan.Cut{At: seq.Position}
+	return shardscan.At(meta, sh, seq.Position), nil
+}
+
+// cursorInCopy is cursorAt for a number that the source of a copied stream may have issued.
+func (s *server) cursorInCopy(ctx context.Context, meta *metadata.Stream, shard int64, number string) (shardscan.Cursor, error) {
+	if index, ok := mirror.ShardOf(number); ok && shard == shardscan.AllShards {
+		shard = int64(index)
 	}
-	return shardscan.Cursor{Stream: meta.ID, Shard: int64(seq.Shard), Groups: cuts}, nil
+	sh, ok := meta.Shard(uint32(shard))
+	if !ok {
+		return shardscan.Cursor{}, stream.Errorf(stream.CodeInvalidArgument, "%.80q names no shard of stream %s; for a sequence number of the mirror's source, also choose its shard", number, meta.Name)
+	}
+	at, err := shardscan.Locate(ctx, s.env.Broker, meta.Name, sh.ID.Index, stream.From{Kind: stream.AtSequence, Sequence: number})
+	return shardscan.At(meta, sh, at), err
 }

@@ -2,12 +2,15 @@ package trafficsvc
 
 import (
 	"context"
-	"errors"
 	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/service/shardscan"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -17,7 +20,9 @@ const callLag broker.ServiceCall[lagRequest, []lag] = "traffic.lag"
 
 const (
 	maxCheckpoints = 1000
-	maxVerified    = 10 // each costs the read of a block
+	maxVerified    = 10               // each costs the read of a block
+	maxSearches    = 4                // at a time; a foreign sequence number takes several reads to find
+	searchTimeout  = 10 * time.Second // for all checkpoints
 )
 
 // lagRequest asks a data group's leader for the lag at some places in its shards.
@@ -48,23 +53,28 @@ func (s *server) GetLag(ctx context.Context, req *runnelv1.GetLagRequest) (*runn
 	if err != nil {
 		return nil, wire.Status(err)
 	}
+	checkpoints := make([]checkpoint, len(req.GetCheckpoints()))
+	searching, stop := context.WithTimeout(ctx, searchTimeout)
+	defer stop()
+	var searches errgroup.Group
+	searches.SetLimit(maxSearches)
+	for i, c := range req.GetCheckpoints() {
+		searches.Go(supervise.ErrFunc(ctx, func() (err error) {
+			checkpoints[i], err = s.locate(searching, found, c, req.GetVerify())
+			return err
+		}))
+	}
+	if err := searches.Wait(); err != nil {
+		return nil, wire.Status(err)
+	}
 	resp := &runnelv1.GetLagResponse{}
 	places, results := map[uint32][]place{}, map[uint32][]*runnelv1.CheckpointLag{}
-	for _, checkpoint := range req.GetCheckpoints() {
-		result := &runnelv1.CheckpointLag{}
-		resp.Lags = append(resp.Lags, result)
-		shard, seq, err := locate(found, checkpoint)
-		if err != nil {
-			result.Foreign, result.Problem = true, err.Error()
-			continue
+	for _, c := range checkpoints {
+		result := &runnelv1.CheckpointLag{Foreign: c.shard == nil, Problem: c.problem, RecordExists: c.recordExists}
+		if resp.Lags = append(resp.Lags, result); c.problem == "" {
+			places[c.shard.Group] = append(places[c.shard.Group], place{c.shard.ID, c.next})
+			results[c.shard.Group] = append(results[c.shard.Group], result)
 		}
-		if req.GetVerify() {
-			if result.RecordExists, err = s.hasRecord(ctx, shard.ID, seq); err != nil {
-				return nil, wire.Status(err)
-			}
-		}
-		places[shard.Group] = append(places[shard.Group], place{shard.ID, seq.Position + 1})
-		results[shard.Group] = append(results[shard.Group], result)
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
@@ -89,19 +99,57 @@ func (s *server) GetLag(ctx context.Context, req *runnelv1.GetLagRequest) (*runn
 	return resp, nil
 }
 
-// locate returns a checkpoint's shard and sequence number. The trim horizon has position 0.
-func locate(in *metadata.Stream, checkpoint *runnelv1.LagCheckpoint) (_ *metadata.Shard, seq stream.Sequence, _ error) {
-	index, err := stream.ParseShardName(checkpoint.GetShard())
+// checkpoint is where a consumer continues, unless it has a problem.
+type checkpoint struct {
+	shard        *metadata.Shard // nil if the checkpoint is from another stream
+	next         stream.Position
+	recordExists bool
+	problem      string
+}
+
+var notFromShard = checkpoint{problem: "the sequence number is not from this shard"}
+
+// locate resolves a checkpoint. It looks for its record only if verify is set.
+func (s *server) locate(ctx context.Context, in *metadata.Stream, c *runnelv1.LagCheckpoint, verify bool) (checkpoint, error) {
+	index, err := stream.ParseShardName(c.GetShard())
 	shard, ok := in.Shard(index)
 	if err != nil || !ok || shard.Phase == metadata.Planned {
-		return nil, seq, errors.New("the stream has no such shard")
+		return checkpoint{problem: "the stream has no such shard"}, nil
 	}
-	if text := checkpoint.GetSequenceNumber(); text != "" {
-		if seq, err = stream.ParseSequence(text); err != nil || seq.Shard != index || seq.CreatedSec != shard.CreatedSec {
-			return nil, seq, errors.New("the sequence number is not from this shard")
+	switch seq, err := stream.ParseSequence(c.GetSequenceNumber()); {
+	case c.GetSequenceNumber() == "": // the trim horizon
+		return checkpoint{shard: shard, next: 1}, nil
+	case err == nil && seq.Shard == index && seq.CreatedSec == shard.CreatedSec:
+		found := checkpoint{shard: shard, next: seq.Position + 1}
+		if verify {
+			found.recordExists, err = s.hasRecord(ctx, shard.ID, seq)
 		}
+		return found, err
+	case in.Settings().Mirror.Copied():
+		return s.locateInCopy(ctx, in, shard, c.GetSequenceNumber(), verify), nil
 	}
-	return shard, seq, nil
+	return notFromShard, nil
+}
+
+// locateInCopy resolves a sequence number that the source of a copied stream may have issued.
+func (s *server) locateInCopy(ctx context.Context, in *metadata.Stream, shard *metadata.Shard, number string, verify bool) checkpoint {
+	position := func(kind stream.FromKind) (stream.Position, error) {
+		return shardscan.Locate(ctx, s.env.Broker, in.Name, shard.ID.Index, stream.From{Kind: kind, Sequence: number})
+	}
+	next, err := position(stream.AfterSequence)
+	at := next
+	if err == nil && verify {
+		at, err = position(stream.AtSequence)
+	}
+	switch {
+	case err == nil:
+		return checkpoint{shard: shard, next: next, recordExists: at < next}
+	case stream.CodeOf(err) == stream.CodeInvalidArgument:
+		return notFromShard
+	case stream.CodeOf(err) == stream.CodeOverloaded:
+		return checkpoint{shard: shard, problem: "the mirror has not yet copied the record"}
+	}
+	return checkpoint{shard: shard, problem: "the shard is unavailable"}
 }
 
 func (s *server) hasRecord(ctx context.Context, id stream.ShardID, seq stream.Sequence) (bool, error) {

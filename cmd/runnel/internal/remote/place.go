@@ -1,12 +1,14 @@
 package remote
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -21,11 +23,26 @@ func ParsePlace(flag, text string, now time.Time) (from client.From, shard strin
 	if at, ok := ParseTime(text, now); ok {
 		return client.AtTime(at), "", nil
 	}
-	seq, err := stream.ParseSequence(text)
-	if err != nil {
+	index, ok := mirror.ShardOf(text)
+	if !ok {
 		return from, "", cli.Usage("%s: invalid position %q; use horizon, latest, a time like 2026-11-26 or 2026-11-26T08:00:00Z, a duration like 10m, or a sequence number", flag, text)
 	}
-	return client.At(seq), stream.ShardName(seq.Shard), nil
+	return client.AtText(text), stream.ShardName(index), nil
+}
+
+// ParsePlaceIn is ParsePlace for a command with --shard, and returns the shard that either names. With
+// a shard it also accepts numbers in other layouts, which a mirror's source may have issued.
+func ParsePlaceIn(shard, flag, text string, now time.Time) (client.From, string, error) {
+	from, named, err := ParsePlace(flag, text, now)
+	switch {
+	case err != nil && mirror.ValidNumber(text) && shard != "":
+		return client.AtText(text), shard, nil
+	case err != nil && mirror.ValidNumber(text):
+		err = cli.Usage("%v; a sequence number of a mirror's source needs --shard", err)
+	case named != "" && shard != "" && named != shard:
+		err = cli.Usage("%s: the sequence number belongs to %s, but --shard is %s", flag, named, shard)
+	}
+	return from, cmp.Or(named, shard), err
 }
 
 // ParseTime reads an ISO 8601 date or time, or a duration before now. A time without a zone is in

@@ -28,3 +28,16 @@ func TestParsePlace(t *testing.T) {
 		}
 	}
 }
+
+func TestParsePlaceInAcceptsForeignNumbers(t *testing.T) {
+	const fromAWS, six = "49590338271490256608559692538361571095921575989136588898", "shardId-000000000006"
+	for _, c := range []struct {
+		number, shard string
+		valid         bool
+	}{{fromAWS, "", true}, {fromAWS, "shardId-000000000001", false}, {"17", six, true}, {"17", "", false}, {"017", six, false}} {
+		from, shard, err := ParsePlaceIn(c.shard, "--from", c.number, time.Now())
+		if c.valid != (err == nil) || c.valid && (from != client.AtText(c.number) || shard != six) {
+			t.Errorf("%v: got %v, %q, %v", c, from, shard, err)
+		}
+	}
+}

@@ -123,15 +123,12 @@ until then.`,
 		if to == "" {
 			return cli.Usage("specify the new position with --to")
 		}
-		from, of, err := remote.ParsePlace("--to", to, time.Now())
+		from, one, err := remote.ParsePlaceIn(shard, "--to", to, time.Now())
 		if err != nil {
 			return err
 		}
-		if of != "" && shard != "" && of != shard {
-			return cli.Usage("--to: the sequence number belongs to %s, but --shard is %s", of, shard)
-		}
 		var shards []string
-		if one := max(of, shard); one != "" {
+		if one != "" {
 			shards = []string{one}
 		}
 		return r.Done(c.ResetGroup(ctx, args[0], args[1], from, shards...), "group %s of stream %s reset to %s", args[1], args[0], to)

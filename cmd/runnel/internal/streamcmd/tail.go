@@ -117,15 +117,9 @@ func (t *tail) place(now time.Time) (client.From, error) {
 			text = "horizon"
 		}
 	}
-	from, shard, err := remote.ParsePlace("--from", text, now)
-	if err != nil || shard == "" {
-		return from, err
-	}
-	if t.shard != "" && t.shard != shard {
-		return client.From{}, cli.Usage("--from: the sequence number belongs to %s, but --shard is %s", shard, t.shard)
-	}
+	from, shard, err := remote.ParsePlaceIn(t.shard, "--from", text, now)
 	t.shard = shard
-	return from, nil
+	return from, err
 }
 
 func (t *tail) show(ctx context.Context, f *client.Follower, w *bufio.Writer) error {
