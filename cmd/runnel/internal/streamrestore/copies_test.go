@@ -114,7 +114,7 @@ func TestCopyIsRestored(t *testing.T) {
 		w.must(w.broker.CreateConsumerGroup(t.Context(), "s", "current", stream.From{Kind: stream.Latest}))
 		w.put("s", 30, 10)
 		w.restoreCluster(ring).put("s", 30, 10)
-		w.must(w.broker.Mirrors().StopWrites(t.Context(), c.ID))
+		w.must(w.broker.Mirrors().StopWrites(t.Context(), c.ID, ""))
 		w.restoreAndCompare("of-stopped")
 	})
 }

@@ -151,7 +151,7 @@ func TestGoClientReadsACopyThroughItsPromotion(t *testing.T) {
 		c.Promote()
 		c.check(produce())
 		wantNext("put")
-		c.check(c.node.Broker().Mirrors().StopWrites(ctx, c.ID))
+		c.check(c.node.Broker().Mirrors().StopWrites(ctx, c.ID, ""))
 		wantRejected()
 		_ = p.Close(ctx) // it repeats the rejections
 		cancel()
@@ -166,17 +166,18 @@ func TestOutboxHoldsItsRecordsWhileAStreamIsReadOnly(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		n := testbroker.Start(t, func(c *broker.Config) { c.DataGroups = 1 })
 		c := testbroker.NewCopy(t, n.Broker, "s", 1, false)
-		for i, release := range []func(context.Context, stream.StreamID) error{n.Broker.Mirrors().Promote, n.Broker.Mirrors().AllowWrites} {
+		allow := func() { n.Must(n.Broker.Mirrors().AllowWrites(t.Context(), c.ID, "")) }
+		for i, release := range []func(){c.Promote, allow} {
 			_, err := n.KV.Commit(t.Context(), "p", kv.Txn{Emit: []kv.Event{{Stream: "s", PartitionKey: "k", Data: fmt.Append(nil, i)}}})
 			n.Must(err)
 			time.Sleep(time.Minute)
 			before := len(n.Records("s"))
-			n.Must(release(t.Context(), c.ID))
+			release()
 			time.Sleep(time.Minute)
 			if after := len(n.Records("s")); before != i || after != i+1 {
 				t.Fatalf("round %d: %d records while the stream was read-only, and %d afterwards", i, before, after)
 			}
-			n.Must(n.Broker.Mirrors().StopWrites(t.Context(), c.ID))
+			n.Must(n.Broker.Mirrors().StopWrites(t.Context(), c.ID, ""))
 		}
 	})
 }
