@@ -20,8 +20,13 @@ const whileFollowing = (text: (progress: MirrorProgress) => string) => (row: Sta
 
 const estimate = (p: MirrorProgress, figure: string) => (p.estimated ? `~${figure}` : figure);
 
+function backlog(p: MirrorProgress) {
+  if (p.caughtUp) return "Caught up";
+  return p.lagRecords < 0 && !p.backlogDone ? "Unknown" : estimate(p, `${Math.floor(100 * p.backlogDone)}%`);
+}
+
 export const figures = {
-  Progress: whileFollowing((p) => (p.caughtUp ? "Caught up" : estimate(p, `${Math.floor(100 * p.backlogDone)}%`))),
+  Progress: whileFollowing(backlog),
   Lag: whileFollowing((p) => fmt.duration(p.lagMs)),
   "Records behind": whileFollowing((p) => (p.lagRecords < 0 ? "Unknown" : estimate(p, fmt.number(p.lagRecords)))),
   Copied: (row: Status) => fmt.number(row.progress?.copiedRecords ?? 0),
