@@ -97,6 +97,8 @@ func TestFaultsThenPlannedPromotion(t *testing.T) {
 	rejectsPuts(t, p.orders, p.east)
 	testenv.EventuallyNoError(t, "the new primary accepts puts", func() error { return p.orders.put(p.west.kinesis(), 100) })
 	must(t, p.orders.check(p.west.read("orders")))
+	p.east.run("mirror allow-writes orders") // as if the new primary had been lost
+	testenv.EventuallyNoError(t, "the old primary accepts puts again", func() error { return p.orders.put(p.east.kinesis(), 100) })
 	t.Logf("%d records in %d shards", copied.count(), len(copied.shards))
 }
 

@@ -33,10 +33,10 @@ Run these commands as an operator of the cluster that holds the copies.`,
 	}
 	for _, build := range []func(*command) *cobra.Command{
 		newCreate, newUpdate, newList, newStatus, newVerify, newPromote, newReverse, newPause, newResume, newDelete, newAcceptGaps, newSyncLeases,
-		newAllowWrites,
 	} {
 		cmd.AddCommand(build(&command{Remote: remote.New(std, resource, "table", "json")}))
 	}
+	cmd.AddCommand(newAllowWrites(std))
 	return cmd
 }
 

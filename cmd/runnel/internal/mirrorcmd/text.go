@@ -87,6 +87,9 @@ func backlogText(p *runnelv1.MirrorProgress) string {
 	if p.GetCaughtUp() {
 		return "caught up"
 	}
+	if p.GetLagRecords() < 0 && p.GetBacklogDone() == 0 {
+		return "unknown"
+	}
 	return estimate(p, fmt.Sprintf("%d%%", int(100*p.GetBacklogDone())))
 }
 
