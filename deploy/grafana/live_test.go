@@ -51,6 +51,7 @@ func TestEveryGraphHasData(t *testing.T) {
 		{"app", "create", "filter", "--source", "orders", "--column", "n INTEGER", "--sql", "SELECT STREAM n FROM orders", "--start"},
 		{"function", "deploy", "audit", handler, "--stream", "orders"},
 		{"stream", "create", "audits"},
+		{"put", "audits", handler, "--random-key"},
 		{"stream", "create", "jobs", "--mode", "on-demand"},
 		{"queue", "create", "billing", "--stream", "jobs"},
 	} {
@@ -63,7 +64,7 @@ func TestEveryGraphHasData(t *testing.T) {
 	work(t, nodes[1])
 
 	// Each record is put by a call of its own, and is on three nodes.
-	const once = `(` + recordsPut + ` and on (stream) runnel_shard_leads{stream="orders"}) / ignoring (stream) sum by () (rate(runnel_aws_requests_total{operation="PutRecord"}[1m])) < 1.5 > 0.5`
+	const once = `(` + recordsPut + ` and on (stream) runnel_shard_leads{stream="orders"}) / ignoring (stream) sum by () (rate(aws_kinesis_put_record_success_total{stream_name="orders"}[1m])) < 1.5 > 0.5`
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	if err := testenv.Poll(ctx, func() error { return source.shows(once) }); err != nil {

@@ -53,7 +53,7 @@ var streams = board{"runnel-streams", "Runnel: streams", []row{
 		},
 		{
 			"Records copied", units.RecordsPerSecond, "If this stays below the source's write rate, check the network between the sites, or raise the mirror's --read-share.",
-			[]line{{`max by (mirror, stream) (rate(runnel_mirror_copied_records_total[1m]))`, "{{mirror}} {{stream}}"}},
+			[]line{{`sum by (mirror, stream) (rate(runnel_mirror_copied_records_total[1m]))`, "{{mirror}} {{stream}}"}},
 		},
 	}},
 	{"AWS API", []graph{
