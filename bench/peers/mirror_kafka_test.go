@@ -43,6 +43,8 @@ a.consumer.max.partition.fetch.bytes=4194304
 a.consumer.receive.buffer.bytes=-1
 b.producer.batch.size=524288
 b.producer.linger.ms=50
+b.producer.enable.idempotence=true
+b.producer.max.in.flight.requests.per.connection=5
 b.producer.compression.type=snappy
 b.producer.send.buffer.bytes=-1
 `
