@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/credentials"
@@ -19,6 +20,7 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -58,6 +60,32 @@ func TestMirrorOutlivesTheSourceNodeThatItWasGiven(t *testing.T) {
 			Addresses: a.addrs(grpcPort)[:1], Cluster: runnelsource.ClusterID(a.broker()), Nodes: b.addrs(grpcPort),
 		})
 		w.wantError(errOf(stray.Describe(w.ctx, "s")), stream.CodeUnavailable, a.addrs(grpcPort)[0])
+	})
+}
+
+func TestSourceThatWasSetBackStopsItsMirror(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		a.createStream("s", 1)
+		a.put("s", 5)
+		a.kill()
+		earlier := a.servers[0].disk.CrashClone(storage.CrashCloneCfg{})
+		a.start()
+		a.client = a.connect()
+		a.put("s", 5)
+		b.mirror("m", a, "s")
+		w.awaitEqual(a, b, "s")
+
+		w.link(a, b, testnet.Rejecting)
+		a.kill()
+		a.servers[0].disk = earlier
+		a.start()
+		a.client = a.connect()
+		a.put("s", 20) // at the positions of the lost records, and beyond
+		w.fabric.Heal()
+		if problem := b.awaitState("m", stateStopped).GetStreams()[0].GetProblem(); !strings.Contains(problem, "lacks the copied record") || len(b.asExported()) != 10 {
+			t.Errorf("the copy has %d records, and the problem is %q", len(b.asExported()), problem)
+		}
 	})
 }
 

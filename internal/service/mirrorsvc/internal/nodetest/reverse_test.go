@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/mirror"
@@ -31,7 +32,7 @@ func (interruptedStandby) CheckRemove(context.Context, string, []byte) error { r
 func (s interruptedStandby) Remove(context.Context, string, []byte) error    { return s.remove }
 
 func (s *site) reverseFrom(from *site, req *runnelv1.ReverseMirrorRequest) (last *runnelv1.ReverseMirrorResponse, err error) {
-	req.Name, req.Spec = "back", &runnelv1.MirrorSpec{From: from.grpcAddr(), Streams: []string{"s"}}
+	req.Name, req.Spec = "back", &runnelv1.MirrorSpec{From: from.grpcAddr(), Streams: []string{"s"}, KeyId: req.GetSpec().GetKeyId()}
 	call, err := s.client.Mirrors().ReverseMirror(s.ctx, req)
 	for err == nil {
 		var resp *runnelv1.ReverseMirrorResponse
@@ -143,9 +144,13 @@ func TestReverseRefusesToLoseOrRevealRecords(t *testing.T) {
 		refuses(a, b, "relative", stream.CodeInvalidArgument, "absolute path")
 		w.check(os.WriteFile(filepath.Join(dir, "file"), nil, 0o600))
 		refuses(a, b, filepath.Join(dir, "file"), stream.CodeInvalidArgument, "--export")
+		w.check(a.broker().SetPolicy(w.ctx, broker.Resource{Stream: "s"}, "{}"))
+		w.wantError(reverse.Check(w.ctx, reverse.Config{Broker: a.broker(), Source: b.asSource()}, "s", "s"), stream.CodeInvalidArgument, "resource policy")
 
 		w.check(a.broker().StartEncryption(w.ctx, "s", keyring.DefaultAlias))
-		refuses(a, b, dir, stream.CodeInvalidArgument, "--export-clear-text")
+		refuses(a, b, dir, stream.CodeInvalidArgument, "--key-id")
+		withKey := &runnelv1.ReverseMirrorRequest{Export: dir, Spec: &runnelv1.MirrorSpec{KeyId: keyring.DefaultAlias}}
+		w.wantError(errOf(a.reverseFrom(b, withKey)), stream.CodeInvalidArgument, "--export-clear-text")
 		a.put("s", 1) // no refusal so far has stopped the writes
 		w.check(a.broker().StopEncryption(w.ctx, "s", keyring.DefaultAlias))
 		refuses(a, b, dir, stream.CodeInvalidArgument, "--export-clear-text")

@@ -121,18 +121,26 @@ func TestVerifyAllowsGrowthExpiryAndPromotion(t *testing.T) {
 		}}, 25, 0, true)
 
 		b.promote("m", true)
-		a.put("s", 3)
 		a.rescale("s", 4)
 		b.put("s", 3)
 		b.rescale("s", 1)
 		b.put("s", 3)
-		want(source, 35, 0, true)
+		want(source, 35, 0, false)
 
 		w.check(b.client.SetRetention(w.ctx, "s", 48))
 		w.check(errOf(b.client.WaitActive(w.ctx, "s")))
 		w.skip(13 * time.Hour)
-		want(source, 30, 5, true)
+		want(source, 30, 5, false)
 		w.skip(13 * time.Hour) // whole shards have expired
-		want(source, 0, 35, true)
+		want(source, 0, 35, false)
+
+		a.put("s", 3) // by a producer that has not moved
+		report, missed := b.compareWith(source), uint64(0)
+		for _, s := range report.Shards {
+			missed += s.Source.Records - s.Copy.Records
+		}
+		if report.Equal() || missed != 3 {
+			t.Errorf("got %+v", report)
+		}
 	})
 }

@@ -43,6 +43,10 @@ type Config struct {
 	Export string
 	// ClearText allows the export of records that are stored encrypted.
 	ClearText bool
+	// AcceptsEncrypted says that the new mirror has a key, or may store its copies in clear text.
+	AcceptsEncrypted bool
+	// CopiesPolicy says that the new mirror copies resource policies.
+	CopiesPolicy bool
 }
 
 // Result describes an export. It is zero if there was nothing to export.
@@ -121,6 +125,11 @@ func inspect(ctx context.Context, cfg Config, local, remote string) (r *reversal
 		return nil, stream.Errorf(stream.CodeInUse, "stream %s of the other cluster is not writable; promote its mirror first", remote)
 	case copying:
 		return nil, stream.Errorf(stream.CodeInUse, "stream %s is still being copied from a third cluster; promote its mirror first", local)
+	case r.local.KeyID != "" && !cfg.AcceptsEncrypted:
+		return nil, stream.Errorf(stream.CodeInvalidArgument, "stream %s is encrypted; name a key for the copy that replaces it with --key-id, or give --allow-clear-text", local)
+	case r.local.Policy != "" && !cfg.CopiesPolicy:
+		return nil, stream.Errorf(stream.CodeInvalidArgument, "stream %s would lose its resource policy, because the new primary has another account or region; "+
+			"save the policy and delete it, repeat the command, and put the policy on the copy", local)
 	}
 	if err := r.loadProgress(ctx); err != nil {
 		return nil, err

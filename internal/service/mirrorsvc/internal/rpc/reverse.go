@@ -19,6 +19,7 @@ func (s *Server) ReverseMirror(req *runnelv1.ReverseMirrorRequest, out runnelv1.
 		cfg := reverse.Config{
 			Broker: s.Env.Broker, Source: source.Runnel, Standby: s.Standby, Memory: s.Env.Memory.Share(memory.Mirrors),
 			Export: req.GetExport(), ClearText: req.GetExportClearText(),
+			AcceptsEncrypted: m.Spec.AcceptsEncrypted(), CopiesPolicy: m.Spec.Realm() == stream.Realm{Account: m.SourceAccount, Region: m.Spec.SourceRegion},
 		}
 		for _, st := range m.Streams {
 			if err := reverse.Check(ctx, cfg, s.Store.LocalName(m, st.Name), st.Name); err != nil {

@@ -214,3 +214,19 @@ func TestRecreatedStreamIsNotRead(t *testing.T) {
 		w.wantError(r, stream.CodeNotFound, "another stream has its name")
 	})
 }
+
+func TestCopyPassesForeignNumbersOn(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, w *world) {
+		arrivedMs, c := w.nowMs()-60_000, testbroker.NewCopy(t, w.Broker, "copy", 1, true)
+		c.Append(0, arrivedMs, "a", "b")
+		c.Complete(arrivedMs + 5)
+		r := w.open(w.describe("copy"), 0, mirror.Place{Position: 1, Number: testbroker.ForeignNumber(0, 1), ArrivedMs: arrivedMs})
+		want := mirror.Place{Position: 2, Number: testbroker.ForeignNumber(0, 2), ArrivedMs: arrivedMs}
+		if got := w.next(r).Records; len(got) != 1 || placeOf(got[0]) != want || got[0].PartitionKey != "b" {
+			t.Errorf("got %+v", got)
+		}
+		if got := w.next(r).CompleteMs; got != arrivedMs+5 {
+			t.Errorf("complete until %d, but the copy only until %d", got, arrivedMs+5)
+		}
+	})
+}

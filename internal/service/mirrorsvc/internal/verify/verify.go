@@ -35,6 +35,7 @@ type Shard struct {
 	Index        uint32
 	Source, Copy Sum
 	// Pending says that the source has later records, or that the copy does not have the shard yet.
+	// After a promotion, such records are a Problem.
 	Pending bool
 	// Expired counts the records that were left out because one side no longer has them.
 	Expired uint64
@@ -100,14 +101,14 @@ func (c *comparison) describe(ctx context.Context, local, remote string) (err er
 type pair struct {
 	index         uint32
 	local, remote *mirror.Shard
-	// passed says that the copy has a descendant of the source's shard, and so must have had all its records.
-	passed bool
+	// final says that no more records will be copied: the copy has been promoted, or has a descendant of the shard.
+	final bool
 }
 
 func (c *comparison) pairs() []*pair {
 	byIndex := map[int64]*pair{}
 	for _, s := range c.remote.Shards {
-		byIndex[int64(s.Index)] = &pair{index: s.Index, remote: &s}
+		byIndex[int64(s.Index)] = &pair{index: s.Index, remote: &s, final: c.promoted}
 	}
 	for _, s := range c.local.Shards {
 		p := cmp.Or(byIndex[int64(s.Index)], &pair{index: s.Index})
@@ -118,14 +119,12 @@ func (c *comparison) pairs() []*pair {
 	}
 	pairs := slices.SortedFunc(maps.Values(byIndex), func(a, b *pair) int { return cmp.Compare(a.index, b.index) })
 	for _, p := range slices.Backward(pairs) {
-		// After a promotion, both sides may have made the same reshard independently.
-		followed := p.local != nil && (!c.promoted || c.copied[p.index].Position != 0)
-		if p.remote == nil || !p.passed && !followed {
+		if p.remote == nil || !p.final && p.local == nil {
 			continue
 		}
 		for _, index := range []int64{p.remote.Parent, p.remote.Adjacent} {
 			if parent := byIndex[index]; parent != nil {
-				parent.passed = true
+				parent.final = true
 			}
 		}
 	}
@@ -149,7 +148,7 @@ func (c *comparison) shard(ctx context.Context, p *pair) (Shard, error) {
 	result := Shard{Index: p.index}
 	switch {
 	case p.local == nil:
-		if result.Pending = !p.passed; result.Pending {
+		if result.Pending = !p.final; result.Pending {
 			return result, nil
 		}
 	case p.remote == nil:
@@ -162,7 +161,7 @@ func (c *comparison) shard(ctx context.Context, p *pair) (Shard, error) {
 		result.Problem = difference(p.local, p.remote)
 	}
 	w := walk{
-		result: &result, nowMs: c.broker.Cluster().NowMs, last: c.copied[p.index], whole: p.passed,
+		result: &result, nowMs: c.broker.Cluster().NowMs, last: c.copied[p.index], whole: p.final,
 		source: newSide(&cursor.Cursor{}, c.remote), copy: newSide(&cursor.Cursor{}, c.local.Stream),
 	}
 	if p.remote != nil {

@@ -42,12 +42,15 @@ func (w *walk) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if theirs != nil && !w.whole && compare(theirs, w.last.Position, w.last.Number) > 0 {
+		later := theirs != nil && compare(theirs, w.last.Position, w.last.Number) > 0
+		if later && !w.whole {
 			theirs, w.result.Pending = nil, true
 		}
 		switch {
 		case theirs == nil && ours == nil:
 			return nil
+		case ours == nil && later:
+			w.unmatched(theirs, &w.source, w.older(theirs, w.copy.retentionMs), "copying has ended before")
 		case ours == nil || theirs != nil && compare(theirs, ours.Position, ours.Number) < 0:
 			w.unmatched(theirs, &w.source, w.copy.Expired || w.older(theirs, w.copy.retentionMs), "the copy lacks")
 		case theirs == nil || compare(theirs, ours.Position, ours.Number) > 0:
