@@ -85,6 +85,25 @@ func TestDeliveryToAnotherCluster(t *testing.T) {
 	}
 }
 
+func TestDeliveryToAKinesisURLIsChecked(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, broker.Config{}, func(cfg *node.Config) {
+		cfg.Broker.Supports = 5
+		cfg.Delivery.Buckets = func(string, string) (destination.Store, error) { return nil, nil }
+	}).Client(t)
+	for endpoint, want := range map[string]string{
+		`"https://kinesis.test"`:             "requires format version 6",
+		`"http://kinesis.test", "TLS": true`: "Use https://",
+		`"https://ann:secret@kinesis.test"`:  "without a user name",
+	} {
+		err := c.CreateDeliveryTo(t.Context(), "back", "", `{"StreamDestinationConfiguration": {"StreamName": "s", "Endpoint": `+endpoint+`,
+			"S3Configuration": {"RoleARN": "arn:aws:iam::000000000000:role/r", "BucketARN": "arn:aws:s3:::b"}}}`)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", endpoint, err, want)
+		}
+	}
+}
+
 func TestDeliveryToKafka(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

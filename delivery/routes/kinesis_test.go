@@ -1,6 +1,8 @@
 package routes
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/credentials"
@@ -9,6 +11,12 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/stream"
 )
+
+func TestKinesisURLObeysTheAddressRules(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a local server was called") }))
+	defer server.Close()
+	mustNotReach(t, &definition.Definition{Stream: &definition.Stream{Endpoint: server.URL, Name: "s"}, Backup: &definition.S3{Bucket: "b"}})
+}
 
 func TestNodeCredentialsSignOnlyForAWS(t *testing.T) {
 	p := &Places{Home: stream.Realm{Account: "000000000000", Region: "us-east-1"}, AWS: credentials.NewStaticCredentialsProvider("node", "secret", "")}

@@ -89,6 +89,7 @@ func startWorker(t testing.TB, library string, multiStream bool, args ...string)
 	java.Wrapper = []string{"sh", "-c", `mkfifo "$0/input" && exec "$@" <>"$0/input"`, t.TempDir()}
 	return java.Spawn(t, append([]string{
 		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", dir + "/classes:" + dir + "/jars/*",
+		"-Dcom.amazonaws.sdk.disableCbor", // KCL 1 cannot parse the CBOR of kinesalite
 		fmt.Sprint("-DcheckpointMark=", kclRecord("", checkpointed)), fmt.Sprint("-DmultiStream=", multiStream), "Main",
 	}, args...)...)
 }

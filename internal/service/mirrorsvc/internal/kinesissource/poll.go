@@ -19,6 +19,9 @@ const (
 // limitGrowth bounds the step from one Limit to the next, since a few records say little about the size of many.
 const limitGrowth = 10
 
+// maxLimit leaves room for a repeated record.
+const maxLimit = stream.MaxReadRecords - 1
+
 // poller is the feed that calls GetRecords.
 //
 // A response of n bytes blocks all readers of the shard for n / 2 MiB seconds, so keeping to an average
@@ -86,7 +89,6 @@ func (p *poller) advance(ctx context.Context, b *batch) (*batch, error) {
 // awaitFirstRecord handles an empty shard of kinesalite, whose next iterator skips a first record that
 // was being stored during the read. That iterator is therefore used only to find the end of the shard.
 func (p *poller) awaitFirstRecord(ctx context.Context, empty *batch) (*batch, error) {
-	p.limit = stream.MaxReadRecords / 10 // expired records count against it, although they are not returned
 	later, err := p.get(ctx, empty.NextShardIterator, 1)
 	if err != nil {
 		return nil, err
@@ -107,11 +109,14 @@ func (p *poller) awaitFirstRecord(ctx context.Context, empty *batch) (*batch, er
 
 func (p *poller) adjustLimit(b *batch) {
 	if len(b.Records) == 0 {
+		if p.current.mayBeKinesalite() {
+			p.limit = maxLimit // its expired records count against the limit, although it does not return them
+		}
 		return
 	}
 	pageBytes := readBytesPerSec / readsPerSec * min(max(p.share, 1), 4)
 	fitting := int(pageBytes * float64(len(b.Records)) / float64(max(b.bytes, 1)))
-	p.limit = max(min(fitting, max(p.limit, len(b.Records)*limitGrowth), stream.MaxReadRecords-1), 1)
+	p.limit = max(min(fitting, max(p.limit, len(b.Records)*limitGrowth), maxLimit), 1)
 }
 
 func (p *poller) ensureIterator(ctx context.Context) error {

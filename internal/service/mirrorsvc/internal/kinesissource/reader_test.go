@@ -124,6 +124,18 @@ func TestRecreatedStreamIsNotRead(t *testing.T) {
 	}
 }
 
+func TestFirstRecordOfKinesaliteIsNotSkipped(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fake) {
+		f.summary = input{"StreamModeDetails": nil}
+		f.replies["GetRecords"] = `{"MillisBehindLatest":0,"NextShardIterator":"1 0 946684800"}` // after the first record
+		r := f.open(f.source(Config{}), oldest)
+		drain(t, r).expect(t, 0, 0)
+		clear(f.replies)
+		f.put(2, 1)
+		drain(t, r).expect(t, 2, 0)
+	})
+}
+
 func TestRunnelNumbersBecomePositions(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fake) {
 		f.summary = input{"QueueCount": 0}
