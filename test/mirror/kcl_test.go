@@ -27,24 +27,25 @@ const checkpointed = 24
 
 func TestKCLApplicationMoves(t *testing.T) {
 	for name, c := range map[string]struct {
-		library, resume      string
-		multiStream, release bool
+		library, resume string
+		multiStream     bool
+		tables          func(testing.TB) *foreign // beside kinesalite; nil if f15e0d6 is the whole source
 	}{
-		"KCL 1":              {library: "v1", resume: "POLLING"},
-		"KCL 2 multi-stream": {library: "v2", resume: "POLLING", multiStream: true},
-		"KCL 3":              {library: "v3", resume: "FANOUT"},
-		"KCL 3 from f15e0d6": {library: "v3", resume: "POLLING", release: true},
+		"KCL 1":              {library: "v1", resume: "POLLING", tables: startRelease}, // moto rejects its checkpoints
+		"KCL 2 multi-stream": {library: "v2", resume: "POLLING", multiStream: true, tables: startRelease},
+		"KCL 3":              {library: "v3", resume: "FANOUT", tables: startMoto},
+		"KCL 3 from f15e0d6": {library: "v3", resume: "POLLING"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var source, tables *foreign
-			if c.release {
+			if c.tables == nil {
 				source = startRelease(t)
 				tables = source
 				source.create(1)
 				putAggregates(t, source.Client, 0, 10)
 				source.split(0, eighth(4))
 			} else {
-				source, tables = startKinesalite(t), startMoto(t)
+				source, tables = startKinesalite(t), c.tables(t)
 				source.create(2)
 				putAggregates(t, source.Client, 0, 10)
 			}
@@ -85,11 +86,13 @@ func putAggregates(t testing.TB, c *kinesis.Client, first, end int) {
 // startWorker starts a worker of test/clients/kcl.
 func startWorker(t testing.TB, library string, multiStream bool, args ...string) *processes.Process {
 	dir, java := installed(t, "clients/kcl-"+library), thirdParty("java")
+	if library != "v3" { // Their SDKs cannot parse the CBOR of kinesalite.
+		java = java.With("AWS_CBOR_DISABLE=true", "CBOR_ENABLED=false")
+	}
 	// A worker stops when its input ends, which a pipe that is also open for writing never does.
 	java.Wrapper = []string{"sh", "-c", `mkfifo "$0/input" && exec "$@" <>"$0/input"`, t.TempDir()}
 	return java.Spawn(t, append([]string{
 		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", dir + "/classes:" + dir + "/jars/*",
-		"-Dcom.amazonaws.sdk.disableCbor", // KCL 1 cannot parse the CBOR of kinesalite
 		fmt.Sprint("-DcheckpointMark=", kclRecord("", checkpointed)), fmt.Sprint("-DmultiStream=", multiStream), "Main",
 	}, args...)...)
 }
