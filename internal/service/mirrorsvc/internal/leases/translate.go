@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"strings"
+	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/stream"
@@ -22,6 +23,7 @@ type copiedShard struct {
 	createdSec int64  // as in its sequence numbers; 0 if they have no time
 	last       string // the sequence number of its last record, if any
 	closed     bool
+	completeMs int64 // it has every record that arrived earlier
 }
 
 // copies has the shards of each stream by their IDs. The stream of single-stream leases has the name "".
@@ -43,7 +45,7 @@ func indexCopies(streams []Stream, single string) copies {
 			if shard == nil {
 				continue
 			}
-			shard.last, shard.closed = p.Copied.Number, p.Closed
+			shard.last, shard.closed, shard.completeMs = p.Copied.Number, p.Closed, p.CompleteMs
 			if shard.last == "" && p.Copied.Position != 0 {
 				shard.last = stream.Sequence{CreatedSec: shard.createdSec, Position: p.Copied.Position, ArrivedSec: p.Copied.ArrivedMs / 1000, Shard: p.Shard}.String()
 			}
@@ -125,8 +127,12 @@ func (s *copiedShard) accepts(checkpoint string) bool {
 
 // reached reports whether the copy has every record up to a checkpoint.
 func (s *copiedShard) reached(checkpoint string) bool {
-	if checkpoint == shardEnd {
+	if s.closed || checkpoint == shardEnd {
 		return s.closed
+	}
+	// On an idle shard, the checkpoint's record may have expired before the mirror began.
+	if _, arrivedSec := mirror.NumberTimes(checkpoint); arrivedSec != 0 && arrivedSec*1000 < s.completeMs-time.Minute.Milliseconds() {
+		return true
 	}
 	return !mirror.ValidNumber(checkpoint) || mirror.CompareNumbers(checkpoint, s.last) <= 0
 }

@@ -39,7 +39,7 @@ func TestTranslate(t *testing.T) {
 		Name:   "orders",
 		Shards: []mirror.Shard{{StartNumber: "0"}, {Index: 1, StartNumber: "0"}, {Index: 2, StartNumber: "0"}, {Index: 3, CreatedSec: 7}},
 		Progress: []mirror.Progress{
-			{Closed: true}, {Shard: 1, Copied: mirror.Place{Number: "50"}}, {Shard: 2}, {Shard: 3, Copied: mirror.Place{Position: 5, ArrivedMs: 9500}},
+			{Closed: true}, {Shard: 1, Copied: mirror.Place{Number: "50"}}, {Shard: 2, CompleteMs: 100_000}, {Shard: 3, Copied: mirror.Place{Position: 5, ArrivedMs: 9500}},
 		},
 	}
 	closed, open, empty, native, later := stream.ShardName(0), stream.ShardName(1), stream.ShardName(2), stream.ShardName(3), stream.ShardName(4)
@@ -51,6 +51,7 @@ func TestTranslate(t *testing.T) {
 		"ahead":            {key: open, original: "checkpoint=100 checkpointSub=3", want: "checkpoint=50 checkpointSub=0", heldBack: 1},
 		"ahead of nothing": {key: empty, original: "checkpoint=1", want: "checkpoint=TRIM_HORIZON checkpointSub=0", heldBack: 1},
 		"ahead of Runnel":  {key: native, original: number(7, 6), want: number(7, 5) + " checkpointSub=0", heldBack: 1},
+		"expired record":   {key: empty, original: number(7, 6), want: number(7, 6)},
 		"pending ahead":    {key: open, original: "checkpoint=9 pendingCheckpoint=51 pendingCheckpointSub=1", want: "checkpoint=9"},
 		"pending reached":  {key: open, original: "checkpoint=9 pendingCheckpoint=10", want: "checkpoint=9 pendingCheckpoint=10"},
 		"finished":         {key: closed, original: "checkpoint=SHARD_END childShardIds=x", want: "checkpoint=SHARD_END childShardIds=x"},
