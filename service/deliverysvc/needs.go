@@ -106,6 +106,10 @@ func (n *needs) addDestination() {
 			n.add("", awsarn.New("s3tables", n.realm, "bucket/"+t.Warehouse()+"/table/"+t.Name), "s3tables:PutTableData")
 			n.imply("", catalog.ARN(n.realm, t.Namespace, t.Name), "glue:UpdateTable")
 		}
+	case *definition.Stream:
+		if arn := writtenAsNode(n.realm, to); arn != "" {
+			n.add("", arn, "kinesis:PutRecords")
+		}
 	case *definition.HTTP:
 		n.addSecret(to.Kept)
 	case *definition.Splunk:

@@ -18,14 +18,18 @@ func (s *Service) authorizeUse(name string, d *definition.Definition, authorize 
 // checkStream returns an error if the destination is a stream of this cluster that the caller is denied.
 // Delivery writes with the stored key, which an update keeps although the caller may not know its
 // secret. A node has many addresses, so that key is also what identifies this cluster.
+// A stream in AWS that is written with the node's credentials needs an Allow.
 func (s *Service) checkStream(name string, to *definition.Stream, authorize deny.Authorize) error {
 	if to == nil {
 		return nil
 	}
+	owner, _ := s.env.Home.Split(name)
+	if arn := writtenAsNode(owner, to); arn != "" {
+		return authorize("kinesis:PutRecords", arn)
+	}
 	if _, ours := s.broker.Key(to.KeyID); !ours {
 		return nil
 	}
-	owner, _ := s.env.Home.Split(name)
 	return deny.Check(authorize, s.targetARN(owner.Region, to), "kinesis:PutRecords", "kinesis:PutRecord")
 }
 

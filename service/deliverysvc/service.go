@@ -184,6 +184,9 @@ func (s *Service) Admit(name string, d *definition.Definition) error {
 	if err := s.acceptURL(context.Background(), d); err != nil {
 		return err
 	}
+	if err := s.rejectMirrorLoop(d); err != nil {
+		return err
+	}
 	return s.claimBuckets(name, d)
 }
 

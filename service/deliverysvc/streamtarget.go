@@ -3,10 +3,14 @@ package deliverysvc
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/domain/awsjson"
+	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/service/formatgate"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // targetARN returns the ARN that a destination stream has if it is in this cluster. Calls to a URL are
@@ -18,6 +22,34 @@ func (s *Service) targetARN(region string, to *definition.Stream) string {
 		realm.Account, realm.Region = cmp.Or(key.Account, realm.Account), region
 	}
 	return awsarn.New("kinesis", realm, "stream/"+to.Name)
+}
+
+// writtenAsNode returns the ARN, as policies see it, of a stream in AWS that is written with the node's
+// credentials. It returns "" for any other stream.
+func writtenAsNode(owner stream.Realm, to *definition.Stream) string {
+	if owner.Region = awsjson.RegionOf(to.Endpoint); owner.Region == "" || to.KeyID != "" {
+		return ""
+	}
+	return awsarn.New("kinesis", owner, "stream/"+to.Name)
+}
+
+// rejectMirrorLoop returns an error if d would deliver a copy to the Kinesis stream that it still follows.
+// An endpoint has many addresses, so the stream's name decides.
+func (s *Service) rejectMirrorLoop(d *definition.Definition) error {
+	realm, name, ok := awsarn.Parse(d.Source.StreamARN, "kinesis", "stream/")
+	if !ok || d.Stream == nil {
+		return nil
+	}
+	source, ok := s.broker.Cluster().Metadata().Stream(s.env.Home.Full(realm, name))
+	if !ok {
+		return nil
+	}
+	// The identity of a Kinesis source is ARN@TIME.
+	if role := source.Settings().Mirror; role.State == mirror.Copying && strings.Contains(role.Source, ":stream/"+d.Stream.Name+"@") {
+		return stream.Errorf(stream.CodeInvalidArgument, "Stream %s is a mirror's copy, so delivering it to a stream of the same name could "+
+			"form a loop. Promote the mirror first.", name)
+	}
+	return nil
 }
 
 // acceptURL returns an error if d has a Kinesis URL that an older node would take for a gRPC address.

@@ -50,6 +50,9 @@ func TestRunbookFromAWS(t *testing.T) {
 	stop := puts.produce(origin)
 
 	book.follow("2. Start the mirror")
+	if early := book.shell.Run(t, "-c", book.scripts["6. Keep a way back"]); early.Code == 0 || !strings.Contains(early.Stderr, "loop") {
+		t.Fatalf("the way back was not rejected before the promotion: %+v", early)
+	}
 	book.follow("3. Verify the copy")
 	last, err := origin.kinesis().PutRecord(t.Context(), &kinesis.PutRecordInput{StreamName: orders, PartitionKey: new("a"), Data: []byte("processed")})
 	must(t, err)
