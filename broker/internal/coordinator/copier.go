@@ -70,6 +70,7 @@ func (svc *Service) handleImport(ctx context.Context, c groupCall) (none cluster
 	if err := t.nextGeneration(ctx); err != nil { // see fences
 		return none, err
 	}
+	t.rebalances-- // it has no members to rebalance
 	return none, t.overwrite(ctx, known, wanted)
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/service/mirrored"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // Holds finds the delivery streams that a mirror keeps from running. It is safe for concurrent use.
@@ -49,7 +50,12 @@ func (h *Holds) current(b *broker.Broker) *index {
 		return old
 	}
 	next := &index{of: all.Superseded(), byID: make(map[uint64]entry, len(all.All()))}
+	home := stream.Realm{Account: b.Account(), Region: b.Region()}
 	for _, d := range all.All() {
+		own, _ := home.Split(d.Name)
+		if source, _ := home.Split(d.Source); d.OwnSource || own != source && own != source.Channels() {
+			continue // it has no standby, so it must finish a stopped stream itself
+		}
 		e := old.byID[d.ID]
 		if e.delivery != d {
 			e = entry{d, Origin(d.Definition)}

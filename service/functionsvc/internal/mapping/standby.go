@@ -21,7 +21,12 @@ import (
 )
 
 // Hold returns why a mirror keeps a mapping from running, or "". It does not block.
-func (r *Registry) Hold(m *Mapping) string { return mirrored.Hold(r.broker, m.StreamID, m.Mirrored) }
+func (r *Registry) Hold(m *Mapping) string {
+	if realm, _ := r.cfg.Env.Home.Split(m.Stream); realm != m.Function.Realm {
+		return "" // it has no standby, so it must finish a stopped stream itself
+	}
+	return mirrored.Hold(r.broker, m.StreamID, m.Mirrored)
+}
 
 // standbys is the mirrored.Kind of mappings. A standby has the UUID of its original.
 type standbys struct{ r *Registry }
@@ -131,11 +136,15 @@ func (k standbys) missing(ctx context.Context, m *Mapping, name string) []mirror
 	if err != nil {
 		return []mirrored.Item{{Kind: "function", Name: m.target(), Reason: "its trigger keeps its position, but cannot run: " + err.Error()}}
 	}
-	if err = k.r.Authorize(m, f.Bound); err == nil && m.OnFailure != "" && f.Bound == nil {
-		err = k.r.checkDestination(ctx, m, nil)
-	}
-	if err != nil {
+	if err := k.r.Authorize(m, f.Bound); err != nil {
 		return []mirrored.Item{{Kind: "rights of trigger", Name: name, Reason: err.Error()}}
+	}
+	if m.OnFailure != "" {
+		actor := *m
+		actor.Owner = *cmp.Or(f.Bound, &m.Owner) // with a role, it needs no owner
+		if err := k.r.checkDestination(ctx, &actor, nil); err != nil {
+			return []mirrored.Item{{Kind: "failure destination of trigger", Name: name, Reason: err.Error()}}
+		}
 	}
 	return nil
 }
@@ -153,6 +162,9 @@ func fitNote(note []byte, end stream.Position) []byte {
 
 // AwaitStop relies on members to store their checkpoints before they leave.
 func (k standbys) AwaitStop(ctx context.Context, s mirrored.Stream, r mirrored.Resource) error {
+	if m, err := k.r.Get(ctx, r.Key); err != nil || k.r.Hold(m) == "" {
+		return err
+	}
 	for {
 		switch group, err := k.r.broker.ConsumerGroup(ctx, s.Name, r.Group); {
 		case stream.CodeOf(err) == stream.CodeNotFound:

@@ -132,6 +132,7 @@ func TestStandbyResumesAtTheSourceAfterAnAbortedPromotion(t *testing.T) {
 		jobs := a.addQueue("jobs")
 		a.addTrigger("count", map[string]any{"MaximumBatchingWindowInSeconds": 8})
 		a.addDelivery("lake")
+		w.check(a.client.CreateDelivery(w.ctx, "000000000000/eu-west-1/abroad", "orders", client.Bucket{Name: "lake", BufferFor: 10 * time.Second}))
 		lines := a.putLines("line")
 		w.check(jobs.Release(w.ctx, a.wantQueue("jobs", lines)...))
 		w.wantError(standby.New(a.env).Stop(w.ctx, "orders"), stream.CodeInUse, "before its writes")
@@ -145,6 +146,7 @@ func TestStandbyResumesAtTheSourceAfterAnAbortedPromotion(t *testing.T) {
 		if a.wantQueuePaused("jobs", "stopped"); !slices.Equal(a.snapshot(), final) || len(deliveredAt("lake", a)) == len(lines) {
 			t.Error("a consumer of a stopped stream has continued")
 		}
+		w.await("a delivery stream that cannot have a standby finishes", func() error { return sameLines(deliveredAt("abroad", a), lines) })
 		w.check(errors.Join(a.broker().Mirrors().AllowWrites(w.ctx, id), standby.New(a.env).Resume(w.ctx, "orders")))
 		a.wantQueue("jobs", lines)
 		w.awaitConsumed([]*consumerSite{a}, lines)
