@@ -21,7 +21,7 @@ const (
 
 // RecentlyExpired returns what the queue's dispatcher has found expired within the last minute, oldest first.
 func (m *Manager) RecentlyExpired(ctx context.Context, q Queue) ([]Expired, error) {
-	resp, err := m.route(ctx, newRequest(opExpired, q, false, nil))
+	resp, err := m.route(ctx, q, newRequest(opExpired, q, false, nil))
 	return resp.expired, err
 }
 

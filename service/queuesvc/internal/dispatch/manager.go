@@ -103,7 +103,7 @@ func (m *Manager) Receive(ctx context.Context, q Queue, req ReceiveRequest) ([]R
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(stopping, cancel)()
-	resp, err := m.route(ctx, r)
+	resp, err := m.route(ctx, q, r)
 	if err != nil && stopping.Err() != nil {
 		return nil, nil
 	}
@@ -112,7 +112,7 @@ func (m *Manager) Receive(ctx context.Context, q Queue, req ReceiveRequest) ([]R
 
 // Acknowledge removes records, or dead letters, from the queue. Repeating it succeeds.
 func (m *Manager) Acknowledge(ctx context.Context, q Queue, dead bool, handles []string) ([]error, error) {
-	return m.settle(ctx, newRequest(opAcknowledge, q, dead, handles))
+	return m.settle(ctx, q, newRequest(opAcknowledge, q, dead, handles))
 }
 
 // ChangeVisibility sets new visibility timeouts.
@@ -121,17 +121,17 @@ func (m *Manager) ChangeVisibility(ctx context.Context, q Queue, dead bool, chan
 	for _, c := range changes {
 		r.handles, r.timeouts = append(r.handles, c.Handle), append(r.timeouts, c.Timeout)
 	}
-	return m.settle(ctx, r)
+	return m.settle(ctx, q, r)
 }
 
 // Restore makes dead letters visible in the queue again, with a receive count of 0.
 func (m *Manager) Restore(ctx context.Context, q Queue, handles []string) ([]error, error) {
-	return m.settle(ctx, newRequest(opRestore, q, true, handles))
+	return m.settle(ctx, q, newRequest(opRestore, q, true, handles))
 }
 
 // Release undoes the receive of records that never reached a consumer, including their receive count.
 func (m *Manager) Release(ctx context.Context, q Queue, dead bool, handles []string) ([]error, error) {
-	return m.settle(ctx, newRequest(opRelease, q, dead, handles))
+	return m.settle(ctx, q, newRequest(opRelease, q, dead, handles))
 }
 
 // ReleaseUnsent releases received records that were not sent, even if ctx has ended. If that fails or
@@ -151,12 +151,12 @@ func (m *Manager) ReleaseUnsent(ctx context.Context, q Queue, dead bool, records
 
 // Stats counts a queue's records.
 func (m *Manager) Stats(ctx context.Context, q Queue) (Stats, error) {
-	resp, err := m.route(ctx, newRequest(opStats, q, false, nil))
+	resp, err := m.route(ctx, q, newRequest(opStats, q, false, nil))
 	return resp.stats, err
 }
 
-func (m *Manager) settle(ctx context.Context, r request) ([]error, error) {
-	resp, err := m.route(ctx, r)
+func (m *Manager) settle(ctx context.Context, q Queue, r request) ([]error, error) {
+	resp, err := m.route(ctx, q, r)
 	if err != nil {
 		return nil, err
 	}

@@ -23,14 +23,12 @@ func (m *Manager) ForwardsTo(q Queue) string {
 }
 
 // route runs a request on the queue's dispatcher. A long poll outlasts changes of leader.
-func (m *Manager) route(ctx context.Context, r request) (resp response, err error) {
+func (m *Manager) route(ctx context.Context, q Queue, r request) (resp response, err error) {
 	if err := r.check(); err != nil {
 		return resp, err
 	}
-	if q, ok := m.cfg.Lookup(r.name); ok && q.ID == r.id {
-		if held := m.held(q); held != nil {
-			return m.serveHeld(ctx, q, r, held)
-		}
+	if held := m.held(q); held != nil {
+		return m.serveHeld(ctx, q, r, held)
 	}
 	keys, until := ledger.Keys(r.id), time.Now().Add(r.wait)
 	if !m.cfg.KV.InUse() { // the partition has no leader until a first transaction creates the groups

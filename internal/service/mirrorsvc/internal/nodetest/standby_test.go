@@ -1,19 +1,24 @@
 package nodetest
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/url"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/backup"
+	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/queue"
 	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/service/awscall"
 	"github.com/runnel-io/runnel/internal/service/mirrorsvc/internal/standby"
@@ -33,7 +38,7 @@ func (w *world) awaitConsumed(sites []*consumerSite, want ...[]string) {
 
 func TestStandbyTakesOverExactlyInAPlannedPromotion(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
-		a, b := w.consumerSite(3), w.consumerSite(3)
+		a, b := w.consumerSite(3), w.consumerSite(3, func(cfg *node.Config) { cfg.Heap = memory.Least })
 		a.createStream("other", 1) // so that the sites number their resources differently
 		a.createOrders()
 		a.putLines("early")
@@ -132,7 +137,7 @@ func TestStandbyResumesAtTheSourceAfterAnAbortedPromotion(t *testing.T) {
 		jobs := a.addQueue("jobs")
 		a.addTrigger("count", map[string]any{"MaximumBatchingWindowInSeconds": 8})
 		a.addDelivery("lake")
-		w.check(a.client.CreateDelivery(w.ctx, "000000000000/eu-west-1/abroad", "orders", client.Bucket{Name: "lake", BufferFor: 10 * time.Second}))
+		w.check(a.client.CreateDelivery(w.ctx, "000000000000/eu-west-1/abroad", "orders", client.Bucket{Name: "lake", BufferMiB: 1, BufferFor: 10 * time.Second}))
 		lines := a.putLines("line")
 		w.check(jobs.Release(w.ctx, a.wantQueue("jobs", lines)...))
 		w.wantError(standby.New(a.env).Stop(w.ctx, "orders"), stream.CodeInUse, "before its writes")
@@ -239,9 +244,9 @@ func TestStandbyFollowsDefinitionsAndLeavesLocalOnesAlone(t *testing.T) {
 
 		w.check(queue.New(a.client, "follows").Delete(w.ctx))
 		w.check(errOf(queue.Create(w.ctx, a.client, "follows", queue.Spec{Stream: "orders", From: new(client.Horizon())})))
-		w.check(a.client.UpdateDelivery(w.ctx, "follows", 1, client.Bucket{Name: "elsewhere"}))
+		w.check(a.client.UpdateDelivery(w.ctx, "follows", 1, client.Bucket{Name: "elsewhere", BufferMiB: 1}))
 		w.check(a.client.TagDelivery(w.ctx, "follows", map[string]string{"team": "data"}))
-		w.check(b.client.UpdateDelivery(w.ctx, "follows", 1, client.Bucket{Name: "local"}))
+		w.check(b.client.UpdateDelivery(w.ctx, "follows", 1, client.Bucket{Name: "local", BufferMiB: 1}))
 		m.apply(lacking...)
 		d, err := b.client.DescribeDelivery(w.ctx, "follows")
 		tags, tagsErr := b.client.DeliveryTags(w.ctx, "follows")
@@ -300,6 +305,52 @@ func TestStandbyGainsNoRightsInAnotherAccountAndRegion(t *testing.T) {
 		if b.callAWS(awscall.Call{API: "Kinesis_20131202", Operation: "GetResourcePolicy", Input: map[string]string{"ResourceARN": here}}, &got); !strings.Contains(got.Policy, here) {
 			t.Errorf("the queue's policy is %s", got.Policy)
 		}
+	})
+}
+
+func TestStandbyWaitsAfterARestoreAndGetsItsSecretsBack(t *testing.T) {
+	dir, backups := filepath.Join(t.TempDir(), "data"), backup.Dir(t.TempDir())
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.consumerSite(1), w.consumerSite(1)
+		a.createOrders()
+		m := newHandMirror(a, b)
+		a.addQueue("jobs")
+		a.addTrigger("count", nil)
+		a.callAWS(awscall.Call{API: "Kinesis_20131202", Operation: "CreateChannel", Input: fmt.Appendf(nil, `{
+			"ChannelName": "lake", "ServiceExecutionRoleARN": "arn:aws:iam::000000000000:role/r",
+			"StreamConfigurationList": [{"StreamARN": %q, "RecordConfiguration": {"RecordFormatType": "STRING"}}],
+			"S3DestinationConfiguration": {"StorageConfiguration": {"BucketARN": "arn:aws:s3:::lake", "ExpectedBucketOwner": "000000000000", "CompressionType": "NONE"}}
+		}`, a.env.Home.ARN("orders"))}, nil)
+		w.check(a.client.CreateDeliveryTo(w.ctx, "hook", "orders", `{"HttpEndpointDestinationConfiguration": {
+			"EndpointConfiguration": {"Url": "https://127.0.0.1:1/never-called", "AccessKey": "the-password"},
+			"S3Configuration": {"BucketARN": "arn:aws:s3:::lake", "RoleARN": "arn:aws:iam::000000000000:role/r"}}}`))
+		w.check(a.client.PauseDelivery(w.ctx, "hook"))
+		m.apply()
+		first := a.putLines("first")
+		m.copyRecords("")
+		manifest, err := backup.Take(w.ctx, backup.Cluster{Calls: b.client.Backups()}, backups, backup.Options{Random: rand.Reader, Now: w.now, Program: "test"})
+		w.check(err)
+		b.kill()
+		w.check(errOf(restore.Run(w.ctx, restore.Config{From: backups, Manifest: manifest, Dir: dir, Random: rand.Reader, Now: w.now})))
+
+		c := w.consumerSite(1, func(cfg *node.Config) { cfg.FS, cfg.DataDir = nil, dir })
+		w.check(errOf(c.broker().Cluster().Health().Resume(w.ctx, false)))
+		time.Sleep(10 * time.Second)
+		c.wantQueuePaused("jobs", "standby")
+		w.awaitConsumed([]*consumerSite{c})
+		hasSecret := func() bool { return strings.Contains(string(c.snapshot()), "the-password") }
+		if m.to = c; hasSecret() {
+			t.Error("the backup has the password")
+		}
+		if m.apply(); !hasSecret() {
+			t.Error("the password has not returned")
+		}
+		a.kill()
+		m.promote()
+		second := c.putLines("second")
+		c.wantQueue("jobs", first, second)
+		time.Sleep(5*time.Minute + 10*time.Second) // the channel's buffer
+		w.check(errors.Join(sameLines(invokedAt("count", c), second), sameLines(deliveredAt("lake", c), first, second)))
 	})
 }
 

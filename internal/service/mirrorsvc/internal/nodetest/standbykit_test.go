@@ -135,11 +135,9 @@ func (w *world) consumerSite(nodes int, change ...func(*node.Config)) *consumerS
 		})
 	}}, change...)...)
 	if s.env.Strict {
-		var err error
-		s.client, err = s.env.Client()
-		w.check(err)
 		s.admin = principal.Principal{AccessKeyID: "ADMIN" + s.env.Home.Account, User: "admin"}
 		w.check(s.broker().AddKey(w.ctx, broker.AccessKey{ID: s.admin.AccessKeyID, Secret: strings.Repeat("s", 40), Account: s.env.Home.Account, Policies: []string{allowEverything}}))
+		s.client = s.connect(client.WithKey(s.admin.AccessKeyID, strings.Repeat("s", 40), ""))
 	}
 	return s
 }
@@ -186,7 +184,7 @@ func (s *consumerSite) addTrigger(function string, settings map[string]any) (id 
 	return created.UUID
 }
 
-var quickBucket = client.Bucket{Name: "lake", BufferFor: time.Second}
+var quickBucket = client.Bucket{Name: "lake", BufferMiB: 1, BufferFor: time.Second}
 
 func (s *consumerSite) addDelivery(name string) {
 	s.t.Helper()
