@@ -50,6 +50,8 @@ type Resource struct {
 	Definition  []byte
 	State       []byte
 	Checkpoints []mirror.Checkpoint // of Group; empty if that does not exist
+	// Harmless is set if a planned promotion loses nothing by the Problem.
+	Harmless bool
 
 	// The rest stays in its cluster.
 	Key      string // by which its Kind finds it
@@ -90,6 +92,7 @@ func Refused(err error) bool {
 var (
 	ErrTaken      = Refuse("this cluster has one with that name, which the mirror did not create; delete it to make room")
 	ErrOtherRealm = Refuse("it belongs to another account or region than its stream")
+	ErrChanging   = Refuse("its state is large and changes too fast to be read; a planned promotion still copies it")
 )
 
 // StateOf returns the state of a stream as this node knows it.

@@ -94,7 +94,7 @@ func (m *Manager) readImage(ctx context.Context, keys ledger.Keys) (ledger.Image
 			return rows, nil
 		}
 	}
-	return nil, mirrored.Refuse("its delivery state is large and changes too fast to be read; a planned promotion still copies it")
+	return nil, mirrored.ErrChanging
 }
 
 // Export returns a queue's delivery state. Its starting position becomes a cursor in each shard, because

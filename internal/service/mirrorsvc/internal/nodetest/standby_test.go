@@ -24,6 +24,7 @@ import (
 	"github.com/runnel-io/runnel/internal/service/mirrorsvc/internal/standby"
 	"github.com/runnel-io/runnel/internal/service/testbroker"
 	"github.com/runnel-io/runnel/node"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -91,6 +92,26 @@ func TestStandbyTakesOverExactlyInAPlannedPromotion(t *testing.T) {
 	})
 }
 
+func TestStandbyThatIsMissingDelaysAPlannedPromotion(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.consumerSite(1), w.consumerSite(1)
+		a.createOrders()
+		a.addDelivery("lake")
+		w.check(a.client.CreateDelivery(w.ctx, "000000000000/eu-west-1/abroad", "orders", quickBucket)) // is no obstacle
+		w.check(b.client.CreateDelivery(w.ctx, "lake", "", quickBucket))
+		b.mirror("standby", a.site, "orders")
+		w.awaitEqual(a.site, b.site, "orders")
+		w.check(b.beginPromotion("standby", false))
+		b.awaitStatus("standby", "the promotion waits", func(m *runnelv1.Mirror) bool {
+			return strings.Contains(m.GetPromotion().GetWaitingFor(), "delivery stream lake would run in neither")
+		})
+		lines := a.putLines("line") // the source has not been stopped
+		w.check(b.client.DeleteDelivery(w.ctx, "lake"))
+		b.awaitState("standby", statePromoted)
+		w.await("each record is delivered once", func() error { return sameLines(deliveredAt("lake", a, b), lines) })
+	})
+}
+
 func TestStandbySkipsNothingAfterAForcedPromotionAndReverses(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		a, b := w.consumerSite(1), w.consumerSite(1)
@@ -143,7 +164,7 @@ func TestStandbyResumesAtTheSourceAfterAnAbortedPromotion(t *testing.T) {
 		w.wantError(standby.New(a.env).Stop(w.ctx, "orders"), stream.CodeInUse, "before its writes")
 		lines = append(lines, a.putLines("more")...)
 		id := a.broker().Incarnation("orders")
-		w.check(errors.Join(a.broker().Mirrors().StopWrites(w.ctx, id), standby.New(a.env).Stop(w.ctx, "orders")))
+		w.check(errors.Join(a.broker().Mirrors().StopWrites(w.ctx, id, "m"), standby.New(a.env).Stop(w.ctx, "orders")))
 		final := a.snapshot()
 		a.kill()
 		a.start()
@@ -152,7 +173,7 @@ func TestStandbyResumesAtTheSourceAfterAnAbortedPromotion(t *testing.T) {
 			t.Error("a consumer of a stopped stream has continued")
 		}
 		w.await("a delivery stream that cannot have a standby finishes", func() error { return sameLines(deliveredAt("abroad", a), lines) })
-		w.check(errors.Join(a.broker().Mirrors().AllowWrites(w.ctx, id), standby.New(a.env).Resume(w.ctx, "orders")))
+		w.check(errors.Join(a.broker().Mirrors().AllowWrites(w.ctx, id, "m"), standby.New(a.env).Resume(w.ctx, "orders")))
 		a.wantQueue("jobs", lines)
 		w.awaitConsumed([]*consumerSite{a}, lines)
 	})

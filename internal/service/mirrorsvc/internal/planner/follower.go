@@ -186,6 +186,9 @@ func (f *follower) followRest(ctx context.Context) error {
 		}
 		f.inventory = &v
 	}
+	if f.m.Phase != definition.Following {
+		return cmp.Or(unsettled, report.Obstacle)
+	}
 	return unsettled
 }
 

@@ -52,7 +52,7 @@ func appendResource(b []byte, r *mirrored.Resource) []byte {
 		b = varint.AppendSized(b, text)
 	}
 	b = varint.AppendSized(varint.AppendSized(b, r.Definition), r.State)
-	b = varint.Append(b, uint64(len(r.Checkpoints)))
+	b = varint.Append(b, flag(r.Harmless), uint64(len(r.Checkpoints)))
 	for _, p := range r.Checkpoints {
 		b = varint.AppendSized(varint.Append(b, uint64(p.Shard), uint64(p.Next), flag(p.Finished)), p.Note)
 	}
@@ -73,7 +73,7 @@ func decodeSnapshot(b []byte) (*snapshot, error) {
 	s := &snapshot{realm: stream.Realm{Account: text(), Region: text()}, stopped: in.AtMost(1) == 1}
 	room := uint64(maxCheckpoints)
 	for n := in.AtMost(maxResources); n > 0 && !in.Failed(); n-- {
-		r := mirrored.Resource{Kind: text(), Name: text(), ID: text(), Problem: text(), Definition: in.Bytes(), State: in.Bytes()}
+		r := mirrored.Resource{Kind: text(), Name: text(), ID: text(), Problem: text(), Definition: in.Bytes(), State: in.Bytes(), Harmless: in.AtMost(1) == 1}
 		in.Require(len(r.Definition) <= maxDefinitionBytes)
 		for n := in.AtMost(room); n > 0 && !in.Failed(); n, room = n-1, room-1 {
 			p := mirror.Checkpoint{Shard: in.Uint32(), Next: stream.Position(in.Int64()), Finished: in.AtMost(1) == 1, Note: in.Bytes()}

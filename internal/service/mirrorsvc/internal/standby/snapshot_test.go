@@ -10,11 +10,11 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-const goldenSnapshot = "\x01\x01a\x01r\x01\x01" + "\x01k\x01n\x01i\x01p\x01d\x01s" + "\x01\x02\x03\x01\x04note"
+const goldenSnapshot = "\x01\x01a\x01r\x01\x01" + "\x01k\x01n\x01i\x01p\x01d\x01s\x01" + "\x01\x02\x03\x01\x04note"
 
 func TestSnapshotFormat(t *testing.T) {
 	want := &snapshot{stream.Realm{Account: "a", Region: "r"}, true, []mirrored.Resource{{
-		Kind: "k", Name: "n", ID: "i", Problem: "p", Definition: []byte("d"), State: []byte("s"),
+		Kind: "k", Name: "n", ID: "i", Problem: "p", Definition: []byte("d"), State: []byte("s"), Harmless: true,
 		Checkpoints: []mirror.Checkpoint{{Shard: 2, Next: 3, Finished: true, Note: []byte("note")}},
 	}}}
 	if got, err := decodeSnapshot([]byte(goldenSnapshot)); !reflect.DeepEqual(got, want) || string(want.encode()) != goldenSnapshot {

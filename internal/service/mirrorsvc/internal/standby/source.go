@@ -25,7 +25,7 @@ func (s *Standby) Export(ctx context.Context, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	bytes, checkpoints := 0, 0
+	bytes, checkpoints, stopped := 0, 0, mirrored.StateOf(s.env.Broker, of.ID) == mirror.Stopped
 	for i, r := range all {
 		if err = s.kind(r.Kind).Export(ctx, of, &r); err == nil && groups[r.Group] {
 			r.Checkpoints, err = s.env.Broker.GroupCopier().Read(ctx, name, of.ID, r.Group)
@@ -37,6 +37,7 @@ func (s *Standby) Export(ctx context.Context, name string) ([]byte, error) {
 		switch {
 		case mirrored.Refused(err) || stream.CodeOf(err) == stream.CodeCorrupt:
 			all[i].Problem = printable(err.Error())
+			all[i].Harmless = err == mirrored.ErrOtherRealm || err == mirrored.ErrChanging && !stopped // errors.Is compares only codes
 		case err != nil:
 			return nil, about(r, err)
 		default:
@@ -46,7 +47,7 @@ func (s *Standby) Export(ctx context.Context, name string) ([]byte, error) {
 	if err := s.trimPositions(ctx, of, all); err != nil {
 		return nil, err
 	}
-	return (&snapshot{of.Realm, mirrored.StateOf(s.env.Broker, of.ID) == mirror.Stopped, all}).encode(), nil
+	return (&snapshot{of.Realm, stopped, all}).encode(), nil
 }
 
 // trimPositions moves the checkpoints of applications that lie beyond a shard's last record to just after

@@ -25,12 +25,17 @@ type Target struct {
 type Item = mirrored.Item
 
 // Report says what a standby has and lacks. It must not be modified.
-type Report struct{ Mirrored, NotMirrored []Item }
+type Report struct {
+	Mirrored, NotMirrored []Item
+	// Obstacle names a resource that a planned promotion would stop at the source and not start here.
+	Obstacle error
+}
 
 // neverMirrored ends every report.
 var neverMirrored = []Item{
 	{Kind: "functions", Reason: "deploy their code and settings to both clusters"},
 	{Kind: "direct-put delivery streams", Reason: "their records are in no mirrored stream"},
+	{Kind: "idempotent producers", Reason: "a batch with an unknown outcome that is sent again to the new primary can be stored twice"},
 	{Kind: "SQL applications", Reason: "their state stays at the source; create them after the promotion"},
 	{Kind: "tables, buckets and the catalog", Reason: "they belong to no stream; use backups and shared object storage"},
 	{Kind: "access keys, roles, encryption keys and secrets", Reason: "each cluster has its own; create them in both"},
@@ -120,6 +125,10 @@ func (s *Standby) apply(ctx context.Context, t Target, c *mirrored.Copy, source 
 		}
 		if err != nil {
 			report.lacks(Item{Kind: r.Kind, Name: r.Name, Reason: err.Error()})
+			if r.Kind != groupKind && !r.Harmless && report.Obstacle == nil {
+				report.Obstacle = stream.Errorf(stream.CodeInUse, "%s %s would run in neither cluster (%s); resolve that, or delete it at the source",
+					r.Kind, r.Name, printable(err.Error()))
+			}
 		}
 		if !mirrored.Refused(err) {
 			failure = cmp.Or(failure, about(r, err))
