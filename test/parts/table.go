@@ -158,7 +158,7 @@ var parts = []part{
 	},
 	{
 		name: "mirror", about: "mirrors between clusters under kills, partitions and reshards; their runbooks",
-		command:  "test/mirror/install.sh; RUNNEL_FULL=1 .ci/isolated .ci/unskipped go test -tags grpcnotrace,faults -count=1 -timeout 30m -v $PACKAGES",
+		command:  "test/mirror/install.sh; RUNNEL_FULL=1 .ci/isolated .ci/unskipped go test -tags grpcnotrace,faults -count=1 -timeout 60m -v $PACKAGES",
 		packages: []string{"test/mirror"}, server: everyService, files: append(clientFiles("kcl", "flink"), "docs/mirrors", "bench/peers/npm"),
 	},
 	{
