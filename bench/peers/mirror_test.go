@@ -18,9 +18,9 @@ import (
 var (
 	mirrorProgram  = flag.String("mirror.runnel", "../../bin/runnel", "the program")
 	mirrorJars     = flag.String("mirror.peers", "../../bin/peers", "the directory that install.sh fills; empty leaves MirrorMaker 2 out")
-	mirrorBacklog  = flag.Int64("mirror.backlog", 700<<20, "bytes of the backlog")
+	mirrorBacklog  = flag.Int64("mirror.backlog", 500<<20, "bytes of the backlog")
 	mirrorRounds   = flag.Int("mirror.rounds", 3, "measured rounds")
-	mirrorWarmUps  = flag.Int("mirror.warmups", 8, "backlogs that MirrorMaker 2 copies before the first round")
+	mirrorWarmUps  = flag.Int("mirror.warmups", 7, "backlogs that MirrorMaker 2 copies before the first round")
 	mirrorProfiles = flag.String("mirror.profiles", "", "a directory for CPU profiles of a copy")
 )
 
@@ -29,13 +29,15 @@ var mirrorLoad = load{callers: 16, batch: 500, events: true, partitions: shards,
 // byRound collects a value of each metric in each round.
 type byRound map[string][]float64
 
-func (f byRound) add(unit string, value float64) { f[unit] = append(f[unit], value) }
+func (f byRound) add(unit string, value float64) {
+	f[unit] = append(f[unit], value)
+	fmt.Printf("%-32s %.2f\n", unit, f[unit])
+}
 
 func (f byRound) report(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 	for _, unit := range slices.Sorted(maps.Keys(f)) {
 		b.ReportMetric(harness.SpreadOf(f[unit]).Median, unit)
-		fmt.Printf("%-32s %.2f\n", unit, f[unit])
 	}
 }
 
