@@ -79,6 +79,9 @@ type Stream struct {
 	Records uint64 `json:"records,omitempty"`
 }
 
+// Retired reports whether the stream exists on neither side, so that nothing is missing.
+func (s *Stream) Retired() bool { return s.Copy == 0 && s.Stop != nil && s.Stop.Cause == SourceGone }
+
 // JobPartition selects the node that plans for the mirror. It holds no rows.
 func (m *Mirror) JobPartition() kv.Partition { return kv.Partition(partition + "/" + m.Name) }
 

@@ -220,3 +220,17 @@ func TestStopsAndKeepsTheCopy(t *testing.T) {
 		w.wantError(remove(), stream.CodeNotFound, "mirror m not found")
 	})
 }
+
+func TestAStreamDeletedOnBothSidesRaisesNoAlarm(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		a.createStream("orders", 1)
+		b.mirror("m", a, "orders")
+		a.deleteStream("orders")
+		b.deleteStream("orders")
+		b.resume("m")
+		if m := b.awaitState("m", stateStopped); m.GetProgress().GetLagMs() != 0 || b.alarms(health.MirrorStalled) != "" {
+			t.Errorf("the status is %v, and the alarms are %q", m, b.alarms(health.MirrorStalled))
+		}
+	})
+}

@@ -79,6 +79,25 @@ func TestPlannedPromotionSurvivesAbortsAndCrashes(t *testing.T) {
 	})
 }
 
+func TestAStreamRestartedAfterItsDrainIsDrainedAgain(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1, func(cfg *node.Config) { cfg.Broker.LifecycleDelay = 10 * time.Second })
+		a.createStream("fast", 1)
+		a.createStream("slow", 1)
+		b.mirror("m", a, "*")
+		w.check(b.beginPromotion("m", false))
+		a.awaitRole("slow", mirror.Stopped)
+		// This change keeps the copy UPDATING, so the promotion must wait to undo it.
+		w.check(b.client.SetMaxRecord(w.ctx, "slow", 2048))
+		b.awaitPromotionObstacle("m", "maximum record size")
+		w.check(errOf(a.client.Mirrors().AllowStreamWrites(w.ctx, &runnelv1.AllowStreamWritesRequest{Stream: "fast"})))
+		a.put("fast", 5)
+		b.awaitState("m", statePromoted)
+		w.wantError(a.tryPut("fast", 1), stream.CodeInUse, "read-only")
+		w.check(differences(a, "fast", b, "fast"))
+	})
+}
+
 func TestForcedPromotionReportsTheLastCopiedRecord(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		a, b := w.site(1), w.site(1)

@@ -61,7 +61,7 @@ func (f *follower) run(ctx context.Context) {
 		f.verdict.Store(&err)
 		if err == nil && f.m.Phase == definition.Draining {
 			f.wake.Notify()
-			return // a stopped source cannot change, and losing it now must not hold up the promotion
+			return // finishDraining reads f.remote from here on
 		}
 		select {
 		case <-time.After(f.pause(err)):

@@ -24,6 +24,9 @@ func isWait(err error) bool { return errors.As(err, new(wait)) }
 
 const errPendingShards = wait("the copy to reach the source's newest shards")
 
+// errSourceChanged means that a drained stream has been restarted or replaced while others were draining.
+var errSourceChanged = errors.New("the source has changed since it was drained")
+
 // advance stores the next phase of a planned promotion, or returns why it cannot yet.
 func (p *planner) advance(ctx context.Context, m *definition.Mirror, followers map[string]*follower) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
@@ -43,13 +46,17 @@ func (p *planner) advance(ctx context.Context, m *definition.Mirror, followers m
 			return fmt.Errorf("stream %s: %w", st.Name, *verdict)
 		}
 	}
-	next, prepare := definition.Committing, p.finishDraining
-	if m.Phase == definition.CatchingUp {
-		if prepare = p.finishCatchingUp; m.Runnel != nil {
-			next = definition.Draining
-		}
+	var err error
+	next := definition.Committing
+	if m.Phase == definition.Draining {
+		err = p.finishDraining(ctx, m, followers)
+	} else if err = p.finishCatchingUp(ctx, m); m.Runnel != nil {
+		next = definition.Draining
 	}
-	if err := prepare(ctx, m); err != nil {
+	if errors.Is(err, errSourceChanged) {
+		return p.enter(ctx, definition.Draining, func(*definition.Mirror) error { return nil })
+	}
+	if err != nil {
 		return err
 	}
 	return p.enter(ctx, next, func(stored *definition.Mirror) error {
@@ -89,19 +96,25 @@ func (p *planner) finishCatchingUp(ctx context.Context, m *definition.Mirror) er
 	return p.checkCaughtUp(ctx, m) // those calls took time
 }
 
-func (p *planner) finishDraining(ctx context.Context, m *definition.Mirror) error {
+func (p *planner) finishDraining(ctx context.Context, m *definition.Mirror, followers map[string]*follower) error {
 	if _, err := p.CopyLeases(ctx, m, p.source); err != nil {
 		return err
 	}
 	if err := p.env.Broker.Cluster().ReadBarrier(ctx); err != nil {
 		return err
 	}
-	// A stream whose copy has been deleted meanwhile would be writable nowhere.
 	return eachStream(ctx, m, func(ctx context.Context, st *definition.Stream) error {
-		if p.store.Copy(m, st.Name) != nil {
+		if p.store.Copy(m, st.Name) == nil { // it would be writable nowhere
+			return p.release(ctx, st)
+		}
+		if st.Stop != nil {
 			return nil
 		}
-		return p.release(ctx, st)
+		now, err := p.source.Inspect(ctx, st.Name)
+		if definition.HasCode(err, stream.CodeNotFound) || err == nil && now.Role != followers[st.Name].remote.Role {
+			return errSourceChanged
+		}
+		return err
 	})
 }
 

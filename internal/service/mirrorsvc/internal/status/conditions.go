@@ -15,7 +15,7 @@ const stalledAfter = time.Minute
 func (b *Board) conditions() (all []health.Condition) {
 	for _, m := range b.store.Cached() {
 		for _, st := range m.Streams {
-			if st.Stop != nil && !m.Phase.Committed() {
+			if st.Stop != nil && !st.Retired() && !m.Phase.Committed() {
 				all = append(all, health.Condition{
 					Kind: health.MirrorStalled, Subject: m.Name + "/" + st.Name, Remedy: st.Stop.Remedy(),
 					Message: fmt.Sprintf("mirror %s has stopped copying stream %s: %s", m.Name, st.Name, st.Stop.Message),

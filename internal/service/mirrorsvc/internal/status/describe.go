@@ -121,6 +121,8 @@ func (v *view) stream(ctx context.Context, st *definition.Stream) *runnelv1.Mirr
 	plan, local, committed := v.Plan.Streams[st.Name], v.store.Copy(v.m, st.Name), v.m.Phase.Committed()
 	out := &runnelv1.MirrorStream{Name: st.Name, LocalName: v.store.LocalName(v.m, st.Name), State: v.state(), Problem: plan.Problem}
 	switch {
+	case st.Retired():
+		out.State, out.Problem = stopped, "the source has no such stream; resume the mirror once it does"
 	case st.Stop != nil && !committed:
 		out.State, out.Problem = stopped, st.Stop.Message+"; "+st.Stop.Remedy()
 	case committed && local == nil && (st.Stop != nil || st.Copy == 0):
@@ -137,7 +139,7 @@ func (v *view) stream(ctx context.Context, st *definition.Stream) *runnelv1.Mirr
 	if local != nil {
 		out.Problem = cmp.Or(out.Problem, definition.Text(v.addShards(ctx, out, local, plan)))
 	}
-	if committed {
+	if committed || st.Retired() {
 		out.Progress = v.final(st.Records)
 	}
 	finish(out.Progress)
