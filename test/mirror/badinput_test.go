@@ -143,7 +143,8 @@ func TestDeletedSourceKeepsCopy(t *testing.T) {
 	must(t, orders.put(source.kinesis(), 200))
 	target.run("mirror resume move")
 	stops()
-	target.run("mirror promote move") // which must not stop the unrelated stream at the source
+	target.rejects("mirror promote move", exitInUse, "forced")
+	target.run("mirror promote move --force --yes") // which must not stop the unrelated stream at the source
 	must(t, orders.put(target.kinesis(), 1))
 	must(t, orders.put(source.kinesis(), 1))
 }

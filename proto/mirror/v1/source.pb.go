@@ -996,7 +996,9 @@ type SetWritesRequest struct {
 	Identity string                 `protobuf:"bytes,2,opt,name=identity,proto3" json:"identity,omitempty"`
 	Stopped  bool                   `protobuf:"varint,3,opt,name=stopped,proto3" json:"stopped,omitempty"`
 	// The epoch of the stream's role. Each call raises it, so a delayed call cannot undo a later one.
-	Epoch         uint32 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Epoch uint32 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// Identifies the caller. Only the mirror that has stopped a stream can stop it again or restart it.
+	Mirror        string `protobuf:"bytes,5,opt,name=mirror,proto3" json:"mirror,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1057,6 +1059,13 @@ func (x *SetWritesRequest) GetEpoch() uint32 {
 		return x.Epoch
 	}
 	return 0
+}
+
+func (x *SetWritesRequest) GetMirror() string {
+	if x != nil {
+		return x.Mirror
+	}
+	return ""
 }
 
 type SetWritesResponse struct {
@@ -1359,12 +1368,13 @@ const file_mirror_v1_source_proto_rawDesc = "" +
 	"\x05woken\x18\x01 \x03(\x04R\x05woken\x12!\n" +
 	"\fidle_through\x18\x02 \x01(\x04R\vidleThrough\x12\x1f\n" +
 	"\vcomplete_ms\x18\x03 \x01(\x03R\n" +
-	"completeMs\"v\n" +
+	"completeMs\"\x8e\x01\n" +
 	"\x10SetWritesRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +
 	"\bidentity\x18\x02 \x01(\tR\bidentity\x12\x18\n" +
 	"\astopped\x18\x03 \x01(\bR\astopped\x12\x14\n" +
-	"\x05epoch\x18\x04 \x01(\rR\x05epoch\"\x13\n" +
+	"\x05epoch\x18\x04 \x01(\rR\x05epoch\x12\x16\n" +
+	"\x06mirror\x18\x05 \x01(\tR\x06mirror\"\x13\n" +
 	"\x11SetWritesResponse\"G\n" +
 	"\x11GetStandbyRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +

@@ -102,7 +102,7 @@ type MirrorSpec struct {
 	Secret string `protobuf:"bytes,6,opt,name=secret,proto3" json:"secret,omitempty"`
 	// A JSON file in --delivery-secrets with PEM texts: ca, or cert and key, or all three.
 	TlsSecret string `protobuf:"bytes,7,opt,name=tls_secret,json=tlsSecret,proto3" json:"tls_secret,omitempty"`
-	// The local key for the copies of encrypted streams.
+	// The local key that encrypts all copies.
 	KeyId string `protobuf:"bytes,8,opt,name=key_id,json=keyId,proto3" json:"key_id,omitempty"`
 	// Without key_id, store the records of encrypted streams in clear text.
 	AllowClearText bool `protobuf:"varint,9,opt,name=allow_clear_text,json=allowClearText,proto3" json:"allow_clear_text,omitempty"`

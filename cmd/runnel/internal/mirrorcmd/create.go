@@ -85,7 +85,7 @@ func changeableFlags(cmd *cobra.Command) *runnelv1.MirrorSpec {
 	f.StringVar(&spec.From, "from", "", "the `SOURCE`: the URL of a Kinesis endpoint, or a Runnel cluster's gRPC addresses as [grpcs://]HOST:PORT[,HOST:PORT]")
 	f.StringVar(&spec.Secret, "secret", "", "`NAME` of a file in the nodes' --delivery-secrets with an access key for the source")
 	f.StringVar(&spec.TlsSecret, "tls-secret", "", "`NAME` of a file in the nodes' --delivery-secrets with the source's CA or a client certificate")
-	f.StringVar(&spec.KeyId, "key-id", "", "local `KEY` that encrypts the copies of encrypted streams, e.g. alias/aws/kinesis")
+	f.StringVar(&spec.KeyId, "key-id", "", "local `KEY` that encrypts the copies, e.g. alias/aws/kinesis")
 	f.BoolVar(&spec.AllowClearText, "allow-clear-text", false, "without --key-id, store the records of encrypted streams unencrypted")
 	explainSourceErrors(cmd)
 	return spec

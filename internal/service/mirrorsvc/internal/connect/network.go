@@ -44,7 +44,7 @@ func (n *Network) dial(ctx context.Context, address string) (net.Conn, error) {
 }
 
 func (n *Network) config(m *definition.Mirror) (cfg runnelsource.Config, err error) {
-	cfg = runnelsource.Config{Dial: n.dial, CreatedMs: m.CreatedMs, Credentials: n.AWS}
+	cfg = runnelsource.Config{Dial: n.dial, CreatedMs: m.CreatedMs, Credentials: n.AWS, Mirror: m.Stopper()}
 	if (m.Spec.Secret != "" || m.Spec.TLSSecret != "") && n.Secrets == nil {
 		return cfg, errors.New("the mirror names a secret, which needs --delivery-secrets on every node")
 	}

@@ -30,7 +30,7 @@ func NewPool(n Network) *Pool { return &Pool{Network: n, open: map[poolKey]*shar
 
 // With calls use with the source of a stored mirror. The last user closes it.
 func (p *Pool) With(m *definition.Mirror, use func(*Source) error) error {
-	key := poolKey{m.ID, m.SpecVersion}
+	key := poolKey{m.Stopper(), m.SpecVersion}
 	s, err := p.acquire(key, m)
 	if err != nil {
 		return err

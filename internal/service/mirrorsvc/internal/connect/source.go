@@ -65,7 +65,10 @@ func (n *Network) Open(m *definition.Mirror) (*Source, error) {
 	transport := s.HTTP.Transport.(*http.Transport)
 	transport.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) { return n.dial(ctx, address) }
 	transport.TLSClientConfig, transport.MaxIdleConnsPerHost = cfg.TLS.Clone(), 64
-	transport.HTTP2 = &http.HTTP2Config{SendPingTimeout: 15 * time.Second} // or all calls would keep using a dead connection
+	transport.HTTP2 = &http.HTTP2Config{
+		SendPingTimeout:           15 * time.Second, // or all calls would keep using a dead connection
+		MaxReceiveBufferPerStream: 256 << 10,        // a response fills it while its reader waits for memory
+	}
 	if m.Runnel != nil {
 		s.Runnel = runnelsource.New(cfg, *m.Runnel)
 		s.Source = s.Runnel

@@ -146,7 +146,7 @@ func (c *copier) store(ctx context.Context, page *mirror.Page, last mirror.Place
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	if page.Encrypted {
+	if page.Encrypted || m.Spec.KeyID != "" {
 		err = c.encrypt(ctx)
 	}
 	if page.Expired != nil && err == nil {
@@ -173,7 +173,7 @@ func (c *copier) encrypt(ctx context.Context) error {
 	switch spec, local := &c.mirror.Spec, c.copy(c.stream.Copy); {
 	case local == nil:
 		return jobs.ErrFenced
-	case spec.AllowClearText || local.Settings().KeyID != "":
+	case spec.AllowClearText || local.KeyID != "":
 		return nil
 	case spec.KeyID == "":
 		return definition.ErrEncrypted

@@ -10,7 +10,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
@@ -66,7 +65,7 @@ func (p *Pool) Changed() { p.wake.Notify() }
 type assignment struct {
 	mirror *definition.Mirror
 	stream *definition.Stream
-	shard  *metadata.Shard
+	shard  definition.Shard
 }
 
 type worker struct {
@@ -132,7 +131,7 @@ func (p *Pool) assign(yield func(assignment)) (active bool) {
 			if st.Stop != nil || local == nil {
 				continue
 			}
-			for _, sh := range local.OpenShards() {
+			for sh := range local.OpenShards {
 				if _, asked := owned[sh.Group]; !asked {
 					owned[sh.Group] = owner.OwnsGroup(sh.Group)
 				}
@@ -146,9 +145,9 @@ func (p *Pool) assign(yield func(assignment)) (active bool) {
 }
 
 // copy returns a stream if it takes copied records, or nil.
-func (p *Pool) copy(id stream.StreamID) *metadata.Stream {
-	s, ok := p.Env.Broker.Cluster().Metadata().StreamByID(id)
-	if !ok || s.Status == metadata.Deleting || s.Settings().Mirror.State != mirror.Copying {
+func (p *Pool) copy(id stream.StreamID) *definition.Copy {
+	s := p.Store.CopyByID(id)
+	if s == nil || s.Role.State != mirror.Copying {
 		return nil
 	}
 	return s
@@ -173,7 +172,7 @@ func (p *Pool) forget(labels map[stream.StreamID][]string) {
 			return false
 		}
 		sh, ok := s.Shard(id.Index)
-		return ok && sh.Phase != metadata.Closed
+		return ok && !sh.Closed
 	})
 	for id, values := range labels {
 		if p.copy(id) == nil {

@@ -3,7 +3,6 @@ package definition
 import (
 	"slices"
 
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -20,7 +19,7 @@ type Gap struct {
 }
 
 // Numbered returns a place in a copied shard as users know it: with the source's sequence number, and no position.
-func Numbered(sh *metadata.Shard, p mirror.Place) mirror.Place {
+func Numbered(sh Shard, p mirror.Place) mirror.Place {
 	if p.Number == "" && p.Position != 0 {
 		p.Number = stream.Sequence{CreatedSec: sh.CreatedSec, Position: p.Position, ArrivedSec: p.ArrivedMs / 1000, Shard: sh.ID.Index}.String()
 	}

@@ -75,6 +75,8 @@ type Stream struct {
 	Stop     *Stop           `json:"stop,omitempty"`
 	// Fenced means that this mirror may have stopped writes at the source.
 	Fenced bool `json:"fenced,omitempty"`
+	// Epoch is that of the source's role before the stop. It shows whether another has changed the role since.
+	Epoch uint32 `json:"epoch,omitempty"`
 	// Records is the number of records in the copy when it was promoted.
 	Records uint64 `json:"records,omitempty"`
 }
@@ -84,6 +86,10 @@ func (s *Stream) Retired() bool { return s.Copy == 0 && s.Stop != nil && s.Stop.
 
 // JobPartition selects the node that plans for the mirror. It holds no rows.
 func (m *Mirror) JobPartition() kv.Partition { return kv.Partition(partition + "/" + m.Name) }
+
+// Stopper names the mirror to a source that it stops. A restored mirror gets another name, because the
+// original may have finished the promotion.
+func (m *Mirror) Stopper() string { return m.Cluster + "/" + m.ID }
 
 // Enter changes the phase.
 func (m *Mirror) Enter(p Phase) {

@@ -52,7 +52,7 @@ func (s *Stop) Remedy() string {
 	case Loop:
 		return "use patterns that do not overlap in the two directions"
 	default:
-		return "promote the mirror to keep the copy, or delete the copy and resume the mirror to start again"
+		return "promote the mirror with --force to keep the copy, or delete the copy and resume the mirror to start again"
 	}
 }
 

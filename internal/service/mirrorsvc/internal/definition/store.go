@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
@@ -160,7 +159,7 @@ func (s *Store) requireMirror(ctx context.Context, txn *kv.Txn, m *Mirror) error
 }
 
 // AddGap records a gap. That must precede the copying of later records, which erases the evidence.
-func (s *Store) AddGap(ctx context.Context, seen *Mirror, name string, shard *metadata.Shard, gap mirror.Gap) error {
+func (s *Store) AddGap(ctx context.Context, seen *Mirror, name string, shard Shard, gap mirror.Gap) error {
 	gap.After, gap.Before = Numbered(shard, gap.After), Numbered(shard, gap.Before)
 	return s.Advance(ctx, seen, func(m *Mirror) error {
 		if !m.AddGap(Gap{Stream: name, Shard: shard.ID.Name(), Gap: gap}) {
@@ -217,15 +216,6 @@ func (s *Store) LocalName(m *Mirror, name string) string {
 	return s.env.Home.Full(m.Spec.Realm(), name)
 }
 
-// Copy returns the copy of a stream from this node's metadata, or nil.
-func (s *Store) Copy(m *Mirror, name string) *metadata.Stream {
-	local, ok := s.env.Broker.Cluster().Metadata().Stream(s.LocalName(m, name))
-	if !ok || local.Settings().Mirror.Mirror != m.ID || local.Status == metadata.Deleting {
-		return nil
-	}
-	return local
-}
-
 // Loops reports whether a source's stream is an unpromoted copy of one in this cluster, in any region.
 // A longer loop ends at the original stream, which no mirror overwrites.
 func (s *Store) Loops(ctx context.Context, remote *mirror.Local) bool {
@@ -236,9 +226,9 @@ func (s *Store) Loops(ctx context.Context, remote *mirror.Local) bool {
 }
 
 // Obstacle returns an error if a stopped stream rules out a planned promotion. A stream without a copy is
-// left out of the promotion, and a copy without a source has nothing to wait for.
+// left out of the promotion.
 func (s *Store) Obstacle(m *Mirror, st *Stream) error {
-	if st.Stop == nil || st.Stop.Cause == SourceGone || st.Stop.Cause != Encrypted && s.Copy(m, st.Name) == nil {
+	if st.Stop == nil || st.Stop.Cause != Encrypted && s.Copy(m, st.Name) == nil {
 		return nil
 	}
 	return stream.Errorf(stream.CodeInUse, "stream %s has stopped, so only a forced promotion is possible: %s", st.Name, st.Stop.Message)

@@ -208,5 +208,12 @@ func TestEncryptedSourceNeedsAKeyOrConsent(t *testing.T) {
 		wantRecords("later", 3, 0)
 		wantRecords("formerly", 0, 3)
 		wantRecords("always", 0, 3)
+
+		a.createStream("never", 1)
+		a.put("never", 3)
+		spec.Streams = []string{"never"}
+		w.check(b.tryMirror("never", spec))
+		w.awaitEqual(a, b, "never")
+		wantRecords("never", 0, 3)
 	})
 }

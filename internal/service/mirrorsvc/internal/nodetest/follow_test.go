@@ -207,7 +207,9 @@ func TestStopsAndKeepsTheCopy(t *testing.T) {
 
 		b.resume("m")
 		w.awaitEqual(a, b, "dropped")
-		b.promote("m", false)
+		b.awaitStatus("m", "it stops again", func(m *runnelv1.Mirror) bool { return m.GetStreams()[0].GetState() == stateStopped })
+		w.wantError(b.beginPromotion("m", false), stream.CodeInUse, "only a forced promotion")
+		b.promote("m", true)
 		w.check(remove())
 		for _, name := range []string{"deleted", "dropped", "recreated", "taken"} {
 			if lines, err := b.dump(name); err != nil || len(lines) != 1+3 {
@@ -215,8 +217,6 @@ func TestStopsAndKeepsTheCopy(t *testing.T) {
 			}
 			b.put(name, 1)
 		}
-		a.put("recreated", 1) // the promotion has stopped only what it has copied
-		a.put("taken", 1)
 		w.wantError(remove(), stream.CodeNotFound, "mirror m not found")
 	})
 }

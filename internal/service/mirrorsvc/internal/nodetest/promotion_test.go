@@ -51,7 +51,7 @@ func TestPlannedPromotionSurvivesAbortsAndCrashes(t *testing.T) {
 		b.awaitState("m", stateCopying)
 		a.put("orders", 20)
 
-		// The source does without a standby that is down. When that returns, its promotion still loses nothing.
+		// The source does without a standby that is down. When that returns, it must not stop the source again.
 		w.check(b.beginPromotion("m", false))
 		a.awaitRole("orders", mirror.Stopped)
 		b.kill()
@@ -61,6 +61,8 @@ func TestPlannedPromotionSurvivesAbortsAndCrashes(t *testing.T) {
 		a.put("orders", 20)
 		b.start()
 		w.wantError(errOf(b.client.Mirrors().AllowStreamWrites(w.ctx, allow)), stream.CodeInvalidArgument, "promote its mirror")
+		b.awaitState("m", stateCopying)
+		w.check(b.beginPromotion("m", false))
 		b.awaitRole("orders", mirror.Writable)
 		b.kill()
 		b.start()
@@ -79,7 +81,7 @@ func TestPlannedPromotionSurvivesAbortsAndCrashes(t *testing.T) {
 	})
 }
 
-func TestAStreamRestartedAfterItsDrainIsDrainedAgain(t *testing.T) {
+func TestAStreamRestartedAfterItsDrainAbortsThePromotion(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		a, b := w.site(1), w.site(1, func(cfg *node.Config) { cfg.Broker.LifecycleDelay = 10 * time.Second })
 		a.createStream("fast", 1)
@@ -91,10 +93,28 @@ func TestAStreamRestartedAfterItsDrainIsDrainedAgain(t *testing.T) {
 		w.check(b.client.SetMaxRecord(w.ctx, "slow", 2048))
 		b.awaitPromotionObstacle("m", "maximum record size")
 		w.check(errOf(a.client.Mirrors().AllowStreamWrites(w.ctx, &runnelv1.AllowStreamWritesRequest{Stream: "fast"})))
+		b.awaitState("m", stateCopying)
 		a.put("fast", 5)
-		b.awaitState("m", statePromoted)
-		w.wantError(a.tryPut("fast", 1), stream.CodeInUse, "read-only")
-		w.check(differences(a, "fast", b, "fast"))
+		a.put("slow", 5)
+		w.awaitEqual(a, b, "fast")
+	})
+}
+
+func TestOnlyOneOfTwoStandbysIsPromoted(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b, c := w.site(1), w.site(1), w.site(1)
+		a.createStream("orders", 1)
+		b.mirror("m", a, "orders")
+		c.mirror("m", a, "orders")
+		w.check(c.beginPromotion("m", false))
+		a.awaitRole("orders", mirror.Stopped)
+		c.kill()
+		w.check(errOf(a.client.Mirrors().AllowStreamWrites(w.ctx, &runnelv1.AllowStreamWritesRequest{Stream: "orders"})))
+		b.promote("m", false)
+		c.start()
+		c.awaitState("m", stateCopying)
+		w.wantError(a.tryPut("orders", 1), stream.CodeInUse, "read-only")
+		w.wantError(c.tryPut("orders", 1), stream.CodeInUse, "read-only")
 	})
 }
 

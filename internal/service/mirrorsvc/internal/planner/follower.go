@@ -25,6 +25,7 @@ type follower struct {
 	poke    wake.Signal
 	ended   sync.Map              // the indexes of open shards that have been copied to their ends
 	verdict atomic.Pointer[error] // of the last step; see step
+	epoch   atomic.Uint32         // of the source's role when the stream was last ready
 
 	// Only run uses the rest.
 	remote, local mirror.Local
@@ -58,6 +59,9 @@ func (f *follower) run(ctx context.Context) {
 			f.plan.Problem = definition.Text(err)
 		}
 		f.board.EditPlan(f.m, func(p *status.Plan) { p.Streams[f.name] = f.plan })
+		if err == nil {
+			f.epoch.Store(f.remote.Role.Epoch)
+		}
 		f.verdict.Store(&err)
 		if err == nil && f.m.Phase == definition.Draining {
 			f.wake.Notify()
@@ -104,7 +108,7 @@ func (f *follower) step(ctx context.Context, st *definition.Stream) error {
 		return err
 	}
 	if f.m.Phase == definition.Draining {
-		if err := f.drain(ctx); err != nil {
+		if err := f.drain(ctx, st); err != nil {
 			return err
 		}
 	}
@@ -152,11 +156,8 @@ func (f *follower) look(ctx context.Context, st *definition.Stream) (err error) 
 func (f *follower) create(ctx context.Context) (_ mirror.Local, err error) {
 	c := mirror.Create{Mirror: f.m.ID, Stream: f.remote.Stream}
 	c.Stream.Name, c.Stream.Tags = f.store.LocalName(f.m, f.name), userTags(f.remote.Tags)
-	if c.Stream.KeyID != "" {
-		if !f.m.Spec.AcceptsEncrypted() {
-			return mirror.Local{}, definition.ErrEncrypted
-		}
-		c.Stream.KeyID = f.m.Spec.KeyID
+	if c.Stream.KeyID = f.m.Spec.KeyID; f.remote.KeyID != "" && !f.m.Spec.AcceptsEncrypted() {
+		return mirror.Local{}, definition.ErrEncrypted
 	}
 	if c.Stream.Shards, err = lineage.First(f.remote.Shards); err != nil {
 		return mirror.Local{}, f.broken(err)

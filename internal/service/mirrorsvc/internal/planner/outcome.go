@@ -56,7 +56,7 @@ func (p *planner) promote(ctx context.Context, st *definition.Stream) error {
 	if err != nil {
 		return err
 	}
-	st.Copy, st.Identity, st.Stop, st.Records = local.ID, local.Settings().Mirror.Source, nil, 0
+	st.Copy, st.Identity, st.Stop, st.Records = local.ID, local.Role.Source, nil, 0
 	for _, shard := range progress {
 		st.Records += shard.Records
 	}
@@ -92,7 +92,7 @@ func (p *planner) release(ctx context.Context, st *definition.Stream) error {
 			return nil
 		}
 	}
-	if definition.HasCode(err, stream.CodeNotFound) {
+	if definition.HasCode(err, stream.CodeNotFound, stream.CodeFenced) { // it is gone, or another has stopped it
 		return nil
 	}
 	return err

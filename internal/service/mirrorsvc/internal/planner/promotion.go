@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,7 +66,9 @@ func (p *planner) advance(ctx context.Context, m *definition.Mirror, followers m
 			return wait("a stream that has just changed")
 		}
 		for i, st := range stored.Streams {
-			stored.Streams[i].Fenced = next == definition.Draining && st.Stop == nil
+			if next == definition.Draining && st.Stop == nil {
+				stored.Streams[i].Fenced, stored.Streams[i].Epoch = true, followers[st.Name].epoch.Load()
+			}
 		}
 		return nil
 	})
@@ -108,7 +111,7 @@ func (p *planner) finishDraining(ctx context.Context, m *definition.Mirror, foll
 			return p.release(ctx, st)
 		}
 		if st.Stop != nil {
-			return nil
+			return p.store.Obstacle(m, st)
 		}
 		now, err := p.source.Inspect(ctx, st.Name)
 		if definition.HasCode(err, stream.CodeNotFound) || err == nil && now.Role != followers[st.Name].remote.Role {
@@ -130,7 +133,7 @@ func (p *planner) checkCaughtUp(ctx context.Context, m *definition.Mirror) error
 		if local == nil {
 			return wait("the copy of stream " + st.Name)
 		}
-		for _, sh := range local.OpenShards() {
+		for sh := range local.OpenShards {
 			switch s := report.Shards[local.ID][sh.ID.Index]; {
 			case s.Problem != "":
 				return fmt.Errorf("stream %s: %s: %s", st.Name, sh.ID.Name(), s.Problem)
@@ -161,8 +164,12 @@ func (f *follower) checkSource() error {
 }
 
 // drain stops a Runnel source, and returns nil once the copy has all its records.
-func (f *follower) drain(ctx context.Context) error {
+func (f *follower) drain(ctx context.Context, st *definition.Stream) error {
 	source := f.source.Runnel
+	if role := f.remote.Role; role.Epoch != st.Epoch && role.StoppedBy != f.m.Stopper() {
+		f.env.Logger.Warn("aborting a promotion, because the source's operator or another mirror has taken over a stream", "mirror", f.m.Name, "stream", f.name)
+		return cmp.Or[error](f.enter(ctx, definition.Aborting, func(*definition.Mirror) error { return nil }), wait("the abort"))
+	}
 	if !f.fenced || f.remote.Role.State != mirror.Stopped {
 		f.fenced = false
 		if err := source.StopWrites(ctx, f.remote.Stream); err != nil {

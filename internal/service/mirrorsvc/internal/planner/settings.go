@@ -71,9 +71,9 @@ func (f *follower) settings(ctx context.Context) []setting {
 	consumers := slices.DeleteFunc(without(want.Consumers, have.Consumers), func(c string) bool { return strings.HasPrefix(c, connect.ConsumerPrefix) })
 	return []setting{
 		{"retention", want.RetentionHours != have.RetentionHours, func() error { return b.SetRetention(ctx, name, int(want.RetentionHours), stream.RetentionSet) }},
-		{"encryption key", key != "" && key != have.KeyID && want.KeyID+have.KeyID != "", func() error { return b.StartEncryption(ctx, name, key) }},
+		{"encryption key", key != "" && key != have.KeyID, func() error { return b.StartEncryption(ctx, name, key) }},
 		{"encryption", key == "" && want.KeyID != "" && have.KeyID == "", func() error { return errors.New("the mirror stores the copy in clear text") }},
-		{"end of encryption", want.KeyID == "" && have.KeyID != "", func() error { return errors.New("a mirror never turns encryption off") }},
+		{"end of encryption", key == "" && want.KeyID == "" && have.KeyID != "", func() error { return errors.New("a mirror never turns encryption off") }},
 		{"maximum record size", kib(want.MaxRecordKiB) != kib(have.MaxRecordKiB), func() error { return b.SetMaxRecordSize(ctx, name, kib(want.MaxRecordKiB)) }},
 		{"key distribution", have.ScatterKeys && !want.ScatterKeys, func() error { return b.SetDistribution(ctx, name, false) }},
 		{"capacity mode", want.OnDemand != have.OnDemand, func() error { return b.SetStreamMode(ctx, name, want.OnDemand, 0) }},

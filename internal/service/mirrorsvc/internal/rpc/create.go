@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/keyname"
 	"github.com/runnel-io/runnel/internal/domain/principal"
 	"github.com/runnel-io/runnel/internal/lib/retry"
@@ -211,7 +210,7 @@ func (s *Server) checkNamesFree(ctx context.Context, m *definition.Mirror, _ *co
 	}
 	for _, st := range m.Streams {
 		name := s.Store.LocalName(m, st.Name)
-		if local, ok := s.Env.Broker.Cluster().Metadata().Stream(name); ok && local.Status != metadata.Deleting {
+		if local, err := s.Env.Broker.Lookup(name); err == nil && local.Status != stream.StatusDeleting {
 			return stream.Errorf(stream.CodeInUse, `stream %s already exists in this cluster, and a mirror never overwrites one; `+
 				`copy into another region, or use "runnel mirror reverse" if the source has replaced it`, name)
 		}

@@ -210,7 +210,7 @@ func (n *node) translate(err error) error {
 	e, _ := errors.AsType[*stream.Error](wire.FromStatus(err))
 	code := e.Code
 	switch code {
-	case stream.CodeNotFound, stream.CodeInUse, stream.CodeValidation:
+	case stream.CodeNotFound, stream.CodeInUse, stream.CodeValidation, stream.CodeFenced:
 	case stream.CodeAccessDenied:
 		if n != n.all.current.Load() { // a search, perhaps after the source has restarted with strict auth
 			n.all.unsigned.Store(false)

@@ -229,10 +229,14 @@ func (s *server) SetWrites(ctx context.Context, req *mirrorv1.SetWritesRequest) 
 	if err != nil || local.Role.Epoch != req.GetEpoch() {
 		return nil, cmp.Or[error](err, errOvertaken)
 	}
-	if req.GetStopped() {
-		return &mirrorv1.SetWritesResponse{}, s.broker.Mirrors().StopWrites(ctx, local.ID, "")
+	by := cmp.Or(req.GetMirror(), "unnamed") // an empty name would override any other
+	if len(by) > mirror.MaxIdentityBytes {
+		return nil, stream.Errorf(stream.CodeValidation, "the name of a mirror can have at most %d bytes", mirror.MaxIdentityBytes)
 	}
-	return &mirrorv1.SetWritesResponse{}, s.broker.Mirrors().AllowWrites(ctx, local.ID, "")
+	if req.GetStopped() {
+		return &mirrorv1.SetWritesResponse{}, s.broker.Mirrors().StopWrites(ctx, local.ID, by)
+	}
+	return &mirrorv1.SetWritesResponse{}, s.broker.Mirrors().AllowWrites(ctx, local.ID, by)
 }
 
 func (s *server) GetStandby(ctx context.Context, req *mirrorv1.GetStandbyRequest) (*mirrorv1.GetStandbyResponse, error) {

@@ -37,6 +37,8 @@ type Config struct {
 	Credentials aws.CredentialsProvider
 	// CreatedMs is when the mirror was created. Records that had expired by then are not reported as a gap.
 	CreatedMs int64
+	// Mirror owns the stops of StopWrites. Both it and AllowWrites return CodeFenced for the stop of another.
+	Mirror string
 }
 
 // Target says where a source is. It is stored with the mirror.
@@ -208,7 +210,7 @@ func (s *Source) setWrites(ctx context.Context, of mirror.Stream, stopped bool) 
 		return err
 	}
 	_, err = invoke(ctx, s, stopTimeout, rpc.SetWrites, &mirrorv1.SetWritesRequest{
-		Stream: s.prefix + of.Name, Identity: of.Identity, Stopped: stopped, Epoch: current.Role.Epoch,
+		Stream: s.prefix + of.Name, Identity: of.Identity, Stopped: stopped, Epoch: current.Role.Epoch, Mirror: s.nodes.cfg.Mirror,
 	})
 	return err
 }

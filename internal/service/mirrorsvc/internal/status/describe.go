@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/domain/mirror"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/service/mirrorsvc/internal/definition"
@@ -147,23 +146,22 @@ func (v *view) stream(ctx context.Context, st *definition.Stream) *runnelv1.Mirr
 }
 
 // addShards fills in the shards of a stream and their sum, and returns the first problem.
-func (v *view) addShards(ctx context.Context, out *runnelv1.MirrorStream, local *metadata.Stream, plan StreamPlan) (problem error) {
+func (v *view) addShards(ctx context.Context, out *runnelv1.MirrorStream, local *definition.Copy, plan StreamPlan) (problem error) {
 	progress, err := v.env.Broker.Mirrors().Progress(ctx, local.ID)
 	if err != nil {
 		return stream.Wrap(stream.CodeUnavailable, err, "cannot read the state of the copy")
 	}
 	out.Progress = &runnelv1.MirrorProgress{LagRecords: plan.PendingRecords, Estimated: plan.PendingShards > 0, CaughtUp: plan.PendingShards == 0}
-	if now, ok := v.env.Broker.Cluster().Metadata().StreamByID(local.ID); ok {
-		local = now // it has every shard of progress
+	local = cmp.Or(v.store.CopyByID(local.ID), local) // now it has every shard of progress
+	succeeded := map[int64]bool{}                     // a closed shard is finished only once its children are in the list
+	for _, p := range progress {
+		if sh, ok := local.Shard(p.Shard); ok {
+			succeeded[sh.Parent], succeeded[sh.Adjacent] = true, true
+		}
 	}
 	for _, p := range progress {
 		if sh, ok := local.Shard(p.Shard); ok {
-			// A shard is finished only once its children are in the list.
-			succeeded := p.Closed && slices.ContainsFunc(local.Children(p.Shard), func(child *metadata.Shard) bool {
-				_, listed := slices.BinarySearchFunc(progress, child.ID.Index, func(p mirror.Progress, i uint32) int { return cmp.Compare(p.Shard, i) })
-				return listed
-			})
-			s := v.shard(sh, p, succeeded)
+			s := v.shard(sh, p, succeeded[int64(p.Shard)])
 			out.Shards = append(out.Shards, s)
 			add(out.Progress, finish(s.Progress))
 			if problem == nil && s.Problem != "" {
@@ -174,7 +172,7 @@ func (v *view) addShards(ctx context.Context, out *runnelv1.MirrorStream, local 
 	return problem
 }
 
-func (v *view) shard(sh *metadata.Shard, p mirror.Progress, succeeded bool) *runnelv1.MirrorShard {
+func (v *view) shard(sh definition.Shard, p mirror.Progress, succeeded bool) *runnelv1.MirrorShard {
 	out := &runnelv1.MirrorShard{ShardId: sh.ID.Name(), Closed: p.Closed, LastCopied: place(definition.Numbered(sh, p.Copied))}
 	switch seen := v.Shards[sh.ID.Stream][p.Shard]; {
 	case v.m.Phase.Committed() && p.Last == p.Copied:
