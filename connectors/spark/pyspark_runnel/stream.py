@@ -106,7 +106,7 @@ class Stream:
     def __init__(self, connection: Connection) -> None:
         self.name = connection.stream
         self._connection = connection
-        self._address = {"StreamARN" if self.name.startswith("arn:") else "StreamName": self.name}
+        self._address: Json = {"StreamARN" if self.name.startswith("arn:") else "StreamName": self.name}
         self._node = random.randrange(len(connection.endpoints))
         self._copied: bool | None = None
 
