@@ -186,6 +186,9 @@ func TestCopyIsReadAsItsSource(t *testing.T) {
 		c.must(c.move(home%3 + 1))
 		c.check()
 		c.putOwn()
+		if p, err := c.Mirrors().Progress(t.Context(), c.id.Stream); err != nil || p[0].Copied != c.last || int(p[0].CopiedRecords) != len(c.records)-1 {
+			t.Errorf("progress after a put: %+v, %v", p, err)
+		}
 		c.must(c.move(home))
 		c.check()
 		c.putOwn()

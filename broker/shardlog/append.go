@@ -158,7 +158,7 @@ func (m *Machine) admit(a *appending, k *key.BlockKey, s *shard, block *stream.O
 		return nil, nil
 	}
 	if copied != nil {
-		s.Mirror = s.Mirror.WithBlock(copied, m.state.next-1)
+		s.Mirror = s.Mirror.WithBlock(copied, &block.BlockHeader)
 		m.touch(s)
 	}
 	for _, p := range parts {

@@ -97,6 +97,7 @@ func (svc *Service) awaitCopied(ctx context.Context, r shardgroup.ShardRef, g *s
 }
 
 // errNotCopied has a code that clients retry, and that does not make this node look for another leader.
+// The Spark connector recognizes it by its text.
 func errNotCopied(r shardgroup.ShardRef, place string) error {
 	return stream.Errorf(stream.CodeOverloaded, "the mirror has not yet copied %s up to %s; retry when it has caught up", r.Shard.ID.Name(), place)
 }

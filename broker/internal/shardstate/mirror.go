@@ -17,8 +17,9 @@ type Mirror struct {
 	State mirror.State `json:"State"`
 	Epoch uint32       `json:"Epoch"`
 
-	First stream.Position `json:"First"` // the first and last copied records, as readers see them
-	Last  mirror.Place    `json:"Last"`
+	First   stream.Position `json:"First"` // the first and last copied records, as readers see them
+	Last    mirror.Place    `json:"Last"`
+	Records uint64          `json:"Records"` // ever copied
 	// StoredLast is the group's position of the last copied record. The shard has only copies up to it.
 	StoredLast stream.Position `json:"StoredLast"`
 	// FloorMs is like ShardLife.FloorMs, for the arrival times of the source.
@@ -75,10 +76,11 @@ func (m *Mirror) Rejects(copied *CopiedBlock) error {
 	return nil
 }
 
-// WithBlock returns the state after a block whose last record is stored at storedLast.
-func (m *Mirror) WithBlock(b *CopiedBlock, storedLast stream.Position) *Mirror {
+// WithBlock returns the state after a block that is stored with header h.
+func (m *Mirror) WithBlock(b *CopiedBlock, h *stream.BlockHeader) *Mirror {
 	next := *m
-	next.First, next.Last, next.StoredLast = cmp.Or(m.First, b.First), b.Last, storedLast
+	next.First, next.Last, next.StoredLast = cmp.Or(m.First, b.First), b.Last, h.First+stream.Position(h.Count)-1
+	next.Records += uint64(h.Count)
 	return &next
 }
 
@@ -144,11 +146,11 @@ func ReadCopiedBlock(r *staterows.Reader) CopiedBlock {
 }
 
 func putMirror(dst []byte, m *Mirror) []byte {
-	return putPlace(varint.Append(dst, uint64(m.State), uint64(m.Epoch), uint64(m.StoredLast), uint64(m.FloorMs), uint64(m.First)), m.Last)
+	return putPlace(varint.Append(dst, uint64(m.State), uint64(m.Epoch), uint64(m.StoredLast), uint64(m.FloorMs), m.Records, uint64(m.First)), m.Last)
 }
 
 func readMirror(r *staterows.Reader) *Mirror {
-	return &Mirror{State: readState(r), Epoch: r.Uint32(), StoredLast: r.Position(), FloorMs: r.Int64(), First: r.Position(), Last: readPlace(r)}
+	return &Mirror{State: readState(r), Epoch: r.Uint32(), StoredLast: r.Position(), FloorMs: r.Int64(), Records: r.Uint64(), First: r.Position(), Last: readPlace(r)}
 }
 
 func readState(r *staterows.Reader) mirror.State {

@@ -109,7 +109,7 @@ func (svc *Service) progress(ctx context.Context, shards []*metadata.Shard) (map
 	}
 	return all, svc.askGroups(ctx, former, false, func(p mirror.Progress) {
 		if head := all[p.Shard]; p.Copied.Position != 0 {
-			head.Copied = p.Copied
+			head.Copied, head.CopiedRecords = p.Copied, p.CopiedRecords
 			all[p.Shard] = head
 		}
 	})
@@ -144,8 +144,11 @@ func (svc *Service) handleProgress(ctx context.Context, c progressCall) (all []m
 		if c.Heads && (!ok || st.Phase == shardlog.Moved) {
 			return nil, shardlog.Moving(id)
 		}
-		total := st.Total()
-		p := mirror.Progress{Shard: id.Index, Copied: st.Mirror.Get().Last, Records: total.Records, Closed: st.Phase == shardlog.Closed, CompleteMs: completeMs}
+		total, copies := st.Total(), st.Mirror.Get()
+		p := mirror.Progress{
+			Shard: id.Index, Records: total.Records, Closed: st.Phase == shardlog.Closed,
+			Copied: copies.Last, CopiedRecords: copies.Records, CompleteMs: completeMs,
+		}
 		if p.Last = p.Copied; total.LastPosition > p.Last.Position {
 			p.Last = mirror.Place{Position: total.LastPosition, ArrivedMs: total.LastArrivalMs}
 		}

@@ -75,6 +75,8 @@ type Progress struct {
 	Closed  bool   `json:"closed,omitempty"`
 	// CompleteMs is as in Append, for an open shard of a copy. It can go back when the leader changes.
 	CompleteMs int64 `json:"completeMs,omitempty"`
+	// CopiedRecords is Records without those that were put after a promotion.
+	CopiedRecords uint64 `json:"copiedRecords,omitempty"`
 }
 
 // Local is a stream of this cluster.

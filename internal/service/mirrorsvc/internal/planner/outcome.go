@@ -52,15 +52,18 @@ func (p *planner) promote(ctx context.Context, st *definition.Stream) error {
 	if local == nil {
 		return nil
 	}
+	if err := p.env.Broker.Mirrors().Promote(ctx, local.ID); err != nil {
+		return err
+	}
 	progress, err := p.env.Broker.Mirrors().Progress(ctx, local.ID)
 	if err != nil {
 		return err
 	}
 	st.Copy, st.Identity, st.Stop, st.Records = local.ID, local.Role.Source, nil, 0
 	for _, shard := range progress {
-		st.Records += shard.Records
+		st.Records += shard.CopiedRecords
 	}
-	return p.env.Broker.Mirrors().Promote(ctx, local.ID)
+	return nil
 }
 
 // abort lets the source take writes again.

@@ -175,10 +175,8 @@ func (v *view) addShards(ctx context.Context, out *runnelv1.MirrorStream, local 
 func (v *view) shard(sh definition.Shard, p mirror.Progress, succeeded bool) *runnelv1.MirrorShard {
 	out := &runnelv1.MirrorShard{ShardId: sh.ID.Name(), Closed: p.Closed, LastCopied: place(definition.Numbered(sh, p.Copied))}
 	switch seen := v.Shards[sh.ID.Stream][p.Shard]; {
-	case v.m.Phase.Committed() && p.Last == p.Copied:
-		out.Progress = v.final(p.Records)
-	case v.m.Phase.Committed(): // its count includes later puts
-		out.Progress = v.final(0)
+	case v.m.Phase.Committed():
+		out.Progress = v.final(p.CopiedRecords)
 	case succeeded:
 		out.Progress = &runnelv1.MirrorProgress{CopiedRecords: p.Records, CaughtUp: true}
 	default:
