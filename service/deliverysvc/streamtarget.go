@@ -3,7 +3,6 @@ package deliverysvc
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
@@ -33,19 +32,18 @@ func writtenAsNode(owner stream.Realm, to *definition.Stream) string {
 	return awsarn.New("kinesis", owner, "stream/"+to.Name)
 }
 
-// rejectMirrorLoop returns an error if d would deliver a copy to the Kinesis stream that it still follows.
+// rejectMirrorLoop returns an error if d would deliver a copy to the stream that it still follows.
 // An endpoint has many addresses, so the stream's name decides.
 func (s *Service) rejectMirrorLoop(d *definition.Definition) error {
 	realm, name, ok := awsarn.Parse(d.Source.StreamARN, "kinesis", "stream/")
-	if !ok || d.Stream == nil {
+	if !ok || d.Stream == nil || d.Mirror != nil { // a standby runs only after the promotion
 		return nil
 	}
 	source, ok := s.broker.Cluster().Metadata().Stream(s.env.Home.Full(realm, name))
 	if !ok {
 		return nil
 	}
-	// The identity of a Kinesis source is ARN@TIME.
-	if role := source.Settings().Mirror; role.State == mirror.Copying && strings.Contains(role.Source, ":stream/"+d.Stream.Name+"@") {
+	if _, target := s.env.Home.Split(d.Stream.Name); target == name && source.Settings().Mirror.State == mirror.Copying {
 		return stream.Errorf(stream.CodeInvalidArgument, "Stream %s is a mirror's copy, so delivering it to a stream of the same name could "+
 			"form a loop. Promote the mirror first.", name)
 	}

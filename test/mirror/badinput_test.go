@@ -4,6 +4,7 @@ package mirror
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -188,6 +189,13 @@ func TestLoopIsRejected(t *testing.T) {
 	target.run(create)
 	target.run("mirror status move --wait")
 	source.rejects("mirror create back --stream orders --from "+target.Endpoint(), exitUsage, "loop")
+
+	back := filepath.Join(t.TempDir(), "back.json")
+	if err := os.WriteFile(back, []byte(`{"StreamDestinationConfiguration": {"StreamName": "orders", "Endpoint": "`+source.Endpoint()+`",
+		"S3Configuration": {"BucketARN": "arn:aws:s3:::failed", "RoleARN": "arn:aws:iam::000000000000:role/any"}}}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	target.rejects("delivery create back --from orders --destination "+back, exitUsage, "loop")
 }
 
 func TestOnlyOperatorsManageMirrors(t *testing.T) {

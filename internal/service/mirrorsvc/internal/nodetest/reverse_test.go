@@ -146,6 +146,8 @@ func TestReverseRefusesToLoseOrRevealRecords(t *testing.T) {
 		refuses(a, b, filepath.Join(dir, "file"), stream.CodeInvalidArgument, "--export")
 		w.check(a.broker().SetPolicy(w.ctx, broker.Resource{Stream: "s"}, "{}"))
 		w.wantError(reverse.Check(w.ctx, reverse.Config{Broker: a.broker(), Source: b.asSource()}, "s", "s"), stream.CodeInvalidArgument, "resource policy")
+		refuses(a, b, dir, stream.CodeInvalidArgument, "resource policy")
+		w.check(b.broker().SetPolicy(w.ctx, broker.Resource{Stream: "s"}, "{}"))
 
 		w.check(a.broker().StartEncryption(w.ctx, "s", keyring.DefaultAlias))
 		refuses(a, b, dir, stream.CodeInvalidArgument, "--key-id")

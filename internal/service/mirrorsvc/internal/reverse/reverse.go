@@ -130,6 +130,9 @@ func inspect(ctx context.Context, cfg Config, local, remote string) (r *reversal
 	case r.local.Policy != "" && !cfg.CopiesPolicy:
 		return nil, stream.Errorf(stream.CodeInvalidArgument, "stream %s would lose its resource policy, because the new primary has another account or region; "+
 			"save the policy and delete it, repeat the command, and put the policy on the copy", local)
+	case r.local.Policy != "" && r.local.Policy != r.remote.Policy:
+		return nil, stream.Errorf(stream.CodeInvalidArgument, "stream %s would lose its resource policy, because the new primary's differs; "+
+			"put the policy there or delete it here, and repeat the command", local)
 	}
 	if err := r.loadProgress(ctx); err != nil {
 		return nil, err
