@@ -127,6 +127,9 @@ func (f *filled) Missed(time.Time, time.Duration, int64, int64) {}
 // readers has every shard read by as many as there are to be, until all have ended, one has failed, or ctx ends.
 func (r *Run) readers(ctx context.Context, read func(ctx context.Context, from load.Reader, shard string) error) error {
 	shards, err := r.cfg.Service.Shards(ctx, r.stream)
+	if ctx.Err() != nil {
+		return nil // the run has ended before its first read
+	}
 	if err != nil {
 		return err
 	}

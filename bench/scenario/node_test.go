@@ -133,3 +133,31 @@ func runOn(t *testing.T, name string, service scenario.Service) {
 		t.Errorf("a stream that is not there: %v", err)
 	}
 }
+
+// slowListing lists shards only after the run's time is over.
+type slowListing struct{ scenario.Service }
+
+func (s slowListing) Shards(ctx context.Context, name string) ([]string, error) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(200 * time.Millisecond):
+	}
+	return s.Service.Shards(ctx, name)
+}
+
+func TestConsumeMayEndWhileItListsShards(t *testing.T) {
+	keys, err := load.ParseKeys("uniform")
+	if err != nil {
+		t.Fatal(err)
+	}
+	run, err := scenario.New("consume", scenario.Config{
+		Service: slowListing{services(t)["grpc"]}, Shards: 1, Callers: 1, Batch: 1, Readers: 1, Duration: time.Millisecond,
+		Keys: keys, Sizes: load.Fixed(100), Fill: 1000,
+	})
+	if err == nil {
+		_, err = run.Do(t.Context())
+	}
+	if err != nil {
+		t.Errorf("the end of the duration fails the run: %v", err)
+	}
+}
