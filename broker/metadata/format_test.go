@@ -151,7 +151,7 @@ func TestRowsWithUnknownValuesAreRefused(t *testing.T) {
 		"status 0":     stream1(func(s *Stream) { s.Status = 0 }),
 		"status 5":     stream1(func(s *Stream) { s.Status = 5 }),
 		"operation 0":  stream1(func(s *Stream) { s.Op.Kind = 0 }),
-		"operation 10": stream1(func(s *Stream) { s.Op.Kind = 10 }),
+		"operation 11": stream1(func(s *Stream) { s.Op.Kind = 11 }),
 		"step 0":       stream1(func(s *Stream) { s.Op.Step = 0 }),
 		"step 6":       stream1(func(s *Stream) { s.Op.Step = 6 }),
 	} {
