@@ -273,7 +273,7 @@ groups:
       - alert: RunnelMirrorGap
         expr: max by (kind) (runnel_health_conditions{kind="mirror_gap"}) > 0
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "Records expired at a mirror's source before they were copied. Run 'runnel cluster status'."
 

@@ -362,7 +362,7 @@ tests:
       - alertname: RunnelMirrorGap
         eval_time: 65m
         exp_alerts:
-          - exp_labels: {severity: critical, kind: mirror_gap}
+          - exp_labels: {severity: warning, kind: mirror_gap}
             exp_annotations: {summary: "Records expired at a mirror's source before they were copied. Run 'runnel cluster status'."}
       - alertname: RunnelCatalogFilling
         eval_time: 65m
