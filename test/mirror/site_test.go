@@ -80,12 +80,6 @@ func (s *site) run(line string) string {
 	return s.cli().MustRun(s.t, strings.Fields(line)...)
 }
 
-// decode runs a command that must succeed, and decodes its JSON output.
-func (s *site) decode(line string, into any) {
-	s.t.Helper()
-	must(s.t, json.Unmarshal([]byte(s.run(line+" --output json")), into))
-}
-
 // createKey creates an access key as a local operator.
 func (s *site) createKey(flags ...string) (key accessKey) {
 	s.t.Helper()
