@@ -8,7 +8,7 @@ import (
 // partHeader is the JSON that precedes the blocks of a read.
 type partHeader struct {
 	broker.Part
-	// Origins has those of each block that has any, by its index.
+	// Origins maps the index of a block to the origins of its records.
 	Origins map[int][]stream.Origin `json:"Origins,omitempty"`
 }
 

@@ -101,7 +101,7 @@ func shardMembers(o shape.Out, sh *broker.ShardInfo) {
 	hashKeyRange(o, sh.Range)
 	o.Struct("SequenceNumberRange", func(o shape.Out) {
 		o.Text("StartingSequenceNumber", cmp.Or(sh.OriginStart, sh.Start.String()))
-		if sh.OriginStart != "" { // tells a mirror that these numbers hold no positions of ours
+		if sh.OriginStart != "" { // a mirror must not parse positions from these numbers
 			o.Bool("ForeignSequenceNumbers", true)
 		}
 		if sh.Closed {

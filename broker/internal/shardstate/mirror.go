@@ -34,7 +34,7 @@ func (m *Mirror) Get() Mirror {
 	return *m
 }
 
-// Copying reports whether the shard has only copied records, and can get no others for now.
+// Copying reports whether the shard is a copy that has not been promoted.
 func (m *Mirror) Copying() bool { return m != nil && m.State == mirror.Copying }
 
 // Visible returns the state with the positions and times that readers see.

@@ -28,7 +28,7 @@ func (sets Sets) KindOf(group uint32) uint8 {
 	return kindShards
 }
 
-// Groups returns those of a kind among the groups from 1 to last.
+// Groups returns the groups from 1 to last that have the given kind.
 func (sets Sets) Groups(kind uint8, last uint32) (groups []uint32) {
 	for g := uint32(1); g <= last; g++ {
 		if sets.KindOf(g) == kind {
