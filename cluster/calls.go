@@ -42,27 +42,34 @@ type CallInfo struct {
 type handler struct {
 	info  CallInfo
 	typed any // func(context.Context, Req) (Resp, error)
-	serve func(ctx context.Context, request []byte) ([]byte, error)
+	serve func(ctx context.Context, request []byte) (any, error)
 }
 
 // Handle registers f to serve a call on this node. It panics after Open, or if the name is taken.
 func Handle[Req, Resp any](c *Cluster, call Call[Req, Resp], f func(context.Context, Req) (Resp, error)) {
-	c.checkNotOpened("call " + call.Name)
-	if _, taken := c.handlers[call.Name]; taken {
-		panic("cluster: call " + call.Name + " is registered twice")
-	}
-	serve := func(ctx context.Context, request []byte) ([]byte, error) {
+	serve := func(ctx context.Context, request []byte) (any, error) {
 		var req Req
-		if err := json.Unmarshal(request, &req); err != nil {
-			return nil, stream.Wrap(stream.CodeInvalidArgument, err, "decode the request")
-		}
-		resp, err := f(ctx, req)
-		if err != nil {
+		if err := decodeRequest(request, &req); err != nil {
 			return nil, err
 		}
-		return encodeResponse(resp)
+		return f(ctx, req)
 	}
-	c.handlers[call.Name] = handler{CallInfo{call.Name, reflect.TypeFor[Req](), reflect.TypeFor[Resp]()}, f, serve}
+	c.register(handler{CallInfo{call.Name, reflect.TypeFor[Req](), reflect.TypeFor[Resp]()}, f, serve})
+}
+
+func (c *Cluster) register(h handler) {
+	c.checkNotOpened("call " + h.info.Name)
+	if _, taken := c.handlers[h.info.Name]; taken {
+		panic("cluster: call " + h.info.Name + " is registered twice")
+	}
+	c.handlers[h.info.Name] = h
+}
+
+func decodeRequest(request []byte, req any) error {
+	if err := json.Unmarshal(request, req); err != nil {
+		return stream.Wrap(stream.CodeInvalidArgument, err, "decode the request")
+	}
+	return nil
 }
 
 func encodeResponse(resp any) ([]byte, error) {
@@ -94,7 +101,11 @@ func (c *Cluster) Serve(ctx context.Context, name string, request []byte) ([]byt
 	if !ok {
 		return nil, errUnknownCall(name)
 	}
-	return h.serve(ctx, request)
+	resp, err := h.serve(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	return encodeResponse(resp)
 }
 
 func errUnknownCall(name string) error {
@@ -130,28 +141,31 @@ func AtNode[Req, Resp any](ctx context.Context, c *Cluster, node string, call Ca
 		}
 		return f(ctx, req)
 	}
-	return atPeer(ctx, c, node, call, req)
+	remote := new(Resp) // a pointer to resp would make local calls allocate too
+	err = c.atPeer(ctx, node, call.Name, call.Idempotent, req, remote)
+	return *remote, err
 }
 
-func atPeer[Req, Resp any](ctx context.Context, c *Cluster, node string, call Call[Req, Resp], req Req) (resp Resp, err error) {
+// atPeer is not generic, so that the binary has one copy of it for all calls.
+func (c *Cluster) atPeer(ctx context.Context, node, name string, idempotent bool, req, resp any) error {
 	if c.Standalone() {
-		return resp, stream.Errorf(stream.CodeUnavailable, "node %s is unreachable: this node has no peers", node)
+		return stream.Errorf(stream.CodeUnavailable, "node %s is unreachable: this node has no peers", node)
 	}
 	request, err := json.Marshal(req)
 	if err != nil {
-		return resp, fmt.Errorf("encode a request: %w", err)
+		return fmt.Errorf("encode a request: %w", err)
 	}
-	response, err := c.deps.Peers.Call(ctx, node, call.Name, request)
-	if call.Idempotent && stream.CodeOf(err) == stream.CodeUnknownOutcome {
+	response, err := c.deps.Peers.Call(ctx, node, name, request)
+	if idempotent && stream.CodeOf(err) == stream.CodeUnknownOutcome {
 		err = stream.Wrap(stream.CodeUnavailable, err, "node "+node+" is unreachable")
 	}
 	if err != nil {
-		return resp, err
+		return err
 	}
-	if raw, ok := any(&resp).(*Raw); ok {
+	if raw, ok := resp.(*Raw); ok {
 		*raw = response
-	} else if err := json.Unmarshal(response, &resp); err != nil {
-		return resp, stream.Wrap(stream.CodeInternal, err, "decode the response from node "+node)
+	} else if err := json.Unmarshal(response, resp); err != nil {
+		return stream.Wrap(stream.CodeInternal, err, "decode the response from node "+node)
 	}
-	return resp, nil
+	return nil
 }
