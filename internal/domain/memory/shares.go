@@ -43,6 +43,8 @@ const (
 	FunctionLogs
 	LogWrites
 	LogReads
+	VideoWrites
+	VideoReads
 	Metrics
 	Browse
 	Crawlers
@@ -126,6 +128,8 @@ var rules = [uses]rule{
 	FunctionLogs:          {name: "function_logs", kind: lasting, min: 1, max: 16, ceiling: 16, holds: "Recent output of functions"},
 	LogWrites:             {name: "log_writes", kind: buffering, min: 1, max: 16, ceiling: 64, holds: "Log events that wait to be stored"},
 	LogReads:              {name: "log_reads", max: 32, ceiling: 128, holds: "Searches and subscription filters of log groups, at 8 MiB each"},
+	VideoWrites:           {name: "video_writes", kind: buffering, max: 64, holds: "Video that is being uploaded"},
+	VideoReads:            {name: "video_reads", kind: buffering, max: 64, holds: "Video that is being read or repackaged"},
 	Metrics:               {name: "metrics", kind: lasting, min: 2, max: 32, holds: "CloudWatch metrics"},
 	Browse:                {name: "browse", min: 1, max: 21, floor: 16, ceiling: 64, holds: "The console's searches, at 16 MiB each"},
 	Crawlers:              {name: "crawlers", kind: lasting, min: 1, max: 110, holds: "Folders and schemas of running crawls"},

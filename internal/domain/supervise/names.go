@@ -29,12 +29,13 @@ const (
 	Stacks     = "stacks"
 	Tables     = "tables"
 	Traffic    = "traffic"
+	Video      = "video"
 )
 
 // Optional lists the services that can be disabled.
 var Optional = []string{
 	Browse, Buckets, Catalog, Crawlers, Delivery, Functions, Identity, Jobs, Keys, Logs, Metrics, Mirrors, Parameters, Queries, Queues,
-	SQL, Stacks, Tables, Traffic,
+	SQL, Stacks, Tables, Traffic, Video,
 }
 
 // needs lists the services that a service cannot be used without.
