@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 )
 
 // pages is the number of documents that hold a table's partitions until they move to rows.
@@ -124,7 +126,7 @@ func (s *PartitionSet) scanPages(documents []Document, q PartitionQuery, visit f
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b Partition) int { return slices.Compare(a.Values, b.Values) })
+	sorting.Sort(all, func(a, b Partition) int { return slices.Compare(a.Values, b.Values) })
 	for _, p := range all {
 		p.inherit(s.Table.StorageDescriptor)
 		if err := visit(p, size/count); err != nil {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 )
 
 // searchPlot draws the latency of one flow against the scheduled rate of each step, with the
@@ -19,7 +21,7 @@ func (r *Report) searchPlot(flow string, summary func(*Step) *Summary) plot {
 	if len(steps) == 0 {
 		return p
 	}
-	slices.SortStableFunc(steps, func(a, b Step) int { return cmp.Compare(a.Rate, b.Rate) })
+	sorting.Stable(steps, func(a, b Step) int { return cmp.Compare(a.Rate, b.Rate) })
 	limits := slices.DeleteFunc(slices.Clone(r.Verdicts), func(v Verdict) bool {
 		return v.Unit != "seconds" || !strings.HasPrefix(v.Threshold, flow+".")
 	})

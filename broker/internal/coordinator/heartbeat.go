@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -259,7 +260,7 @@ func (svc *Service) handleDescribe(ctx context.Context, c groupCall) (ConsumerGr
 	if err != nil {
 		return ConsumerGroupState{}, err
 	}
-	slices.SortFunc(known, func(x, y progress) int { return int(x.Shard) - int(y.Shard) })
+	sorting.Sort(known, func(x, y progress) int { return int(x.Shard) - int(y.Shard) })
 	for _, p := range known {
 		if sh, ok := s.Shard(p.Shard); stale != nil && p.Closed && ok && sh.Phase != metadata.Closed {
 			return ConsumerGroupState{}, stale

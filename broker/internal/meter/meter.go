@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -257,7 +258,7 @@ func (m *Meter) Waste(id stream.StreamID) (all []Waste) {
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b Waste) int { return compareSegments(a.Segment, b.Segment) })
+	sorting.Sort(all, func(a, b Waste) int { return compareSegments(a.Segment, b.Segment) })
 	return all
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -17,7 +18,7 @@ type Step struct {
 // Cutoff returns the latest time before which records may expire so that at least keepBytes remain,
 // or 0. Coarse, outdated or missing steps only make it earlier. It reorders steps.
 func Cutoff(steps []Step, keepBytes int64) int64 {
-	slices.SortFunc(steps, func(a, b Step) int { return cmp.Compare(b.FromMs, a.FromMs) })
+	sorting.Sort(steps, func(a, b Step) int { return cmp.Compare(b.FromMs, a.FromMs) })
 	for _, s := range steps {
 		if keepBytes -= s.Bytes; keepBytes <= 0 {
 			return s.FromMs
@@ -29,7 +30,7 @@ func Cutoff(steps []Step, keepBytes int64) int64 {
 // steps describes the age of the retained bytes.
 func (l *ledger) steps(req Request) ([]Step, error) {
 	pieces := slices.AppendSeq(slices.Clone(l.tiered), maps.Values(l.local))
-	slices.SortFunc(pieces, func(a, b *piece) int { return compareSegments(a.segment, b.segment) })
+	sorting.Sort(pieces, func(a, b *piece) int { return compareSegments(a.segment, b.segment) })
 	b := stepBuilder{req: req}
 	for i, p := range pieces {
 		if i > 0 && p.segment.Class != pieces[i-1].segment.Class { // classes can overlap in time

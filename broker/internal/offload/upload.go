@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/domain/tier"
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -89,7 +90,7 @@ func (o *Offloader) pending(closed []shardlog.SegmentInfo) (pending []shardlog.S
 			s.OldestPendingMs = pending[0].LastArrivalMs
 		}
 	})
-	slices.SortStableFunc(pending, func(a, b shardlog.SegmentInfo) int {
+	sorting.Stable(pending, func(a, b shardlog.SegmentInfo) int {
 		return cmp.Compare(known[a.SegmentID].failures, known[b.SegmentID].failures)
 	})
 	return pending, nil

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 )
 
 // Member is a node of the new cluster.
@@ -67,9 +69,9 @@ var ErrWaiting = errors.New("waiting for more nodes")
 // which must have a part. replication applies unless the parts prescribe it. The choice of the founder
 // depends only on the parts, so all nodes agree on it.
 func Decide(offers []Offer, expect, replication int) (*Plan, error) {
-	offers = slices.SortedFunc(slices.Values(offers), func(a, b Offer) int { return cmp.Compare(a.ID, b.ID) })
+	offers = sorting.Sorted(slices.Values(offers), func(a, b Offer) int { return cmp.Compare(a.ID, b.ID) })
 	holders := slices.DeleteFunc(slices.Clone(offers), func(o Offer) bool { return o.Part == nil })
-	slices.SortStableFunc(holders, func(a, b Offer) int { return cmp.Compare(a.Part.Number, b.Part.Number) })
+	sorting.Stable(holders, func(a, b Offer) int { return cmp.Compare(a.Part.Number, b.Part.Number) })
 	if err := checkMatch(holders); err != nil {
 		return nil, err
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 )
 
 // held is a replica and the node that has it.
@@ -58,7 +60,7 @@ func rank(holders []Offer) map[uint32][]held {
 		}
 	}
 	for _, replicas := range copies {
-		slices.SortStableFunc(replicas, func(a, b held) int { return a.compare(b.Replica) })
+		sorting.Stable(replicas, func(a, b held) int { return a.compare(b.Replica) })
 	}
 	return copies
 }

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -137,6 +138,6 @@ func (r *Registry) List(ctx context.Context) (all []Case, err error) {
 		some, listErr := list(ctx)
 		all, err = append(all, some...), errors.Join(err, listErr)
 	}
-	slices.SortFunc(all, Case.Compare)
+	sorting.Sort(all, Case.Compare)
 	return slices.Compact(all), err
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 )
 
 // span is a range of code points that includes both ends.
@@ -26,7 +28,7 @@ func pairs(ends []rune) (s set) {
 }
 
 func normalize(list []span) (s set) {
-	slices.SortFunc(list, func(a, b span) int { return cmp.Compare(a.lo, b.lo) })
+	sorting.Sort(list, func(a, b span) int { return cmp.Compare(a.lo, b.lo) })
 	for _, next := range list {
 		if last := len(s) - 1; last >= 0 && next.lo <= s[last].hi+1 {
 			s[last].hi = max(s[last].hi, next.hi)

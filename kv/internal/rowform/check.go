@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/runnel-io/runnel/cluster/kind"
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -78,7 +78,7 @@ func (c *checker) Finish() kind.Contents {
 		c.in.Report(kind.BadRow, where, "its counters are revision %d, event %d and %d outboxes, but its rows have revision %d, event %d and %d outboxes",
 			c.stored.Revision, c.stored.LastEvent, c.stored.Outboxes, c.found.Revision, c.found.LastEvent, c.found.Outboxes)
 	}
-	ids := slices.SortedFunc(maps.Keys(c.counted), func(a, b outboxID) int {
+	ids := sorting.Sorted(maps.Keys(c.counted), func(a, b outboxID) int {
 		return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.stream, b.stream))
 	})
 	for _, id := range ids {

@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 
 	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/storage/internal/direct"
 	"github.com/runnel-io/runnel/storage/internal/fswrap"
 )
@@ -31,7 +32,7 @@ func (s *Store) Tables() (tables []damage.Table, err error) {
 		}
 		tables = append(tables, damage.Table{File: uint64(t.BackingSSTNum), Lo: bytes.Clone(t.Smallest.UserKey), Hi: hi, Bytes: int64(t.Size)})
 	}
-	slices.SortStableFunc(tables, func(a, b damage.Table) int { return cmp.Compare(a.File, b.File) })
+	sorting.Stable(tables, func(a, b damage.Table) int { return cmp.Compare(a.File, b.File) })
 	return tables, err
 }
 

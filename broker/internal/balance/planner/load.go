@@ -3,6 +3,8 @@ package planner
 import (
 	"cmp"
 	"slices"
+
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 )
 
 // Fractions of a fair share.
@@ -38,8 +40,8 @@ func attainableLevel(bins []*bin) float64 {
 		}
 	}
 	largestFirst := func(a, b float64) int { return cmp.Compare(b, a) }
-	slices.SortFunc(loads, largestFirst)
-	slices.SortFunc(weights, largestFirst)
+	sorting.Sort(loads, largestFirst)
+	sorting.Sort(weights, largestFirst)
 	weight := totalWeight(bins)
 	load := fairLevel(bins, byLoad) * weight
 	for i := 0; i < min(len(loads), len(bins)-1) && loads[i]/weights[i] > load/weight; i++ {
@@ -166,6 +168,6 @@ func (m *model) leavesMargin(gap, load Series, to *bin) bool {
 // movable returns the busy shards of a bin that may move, largest first.
 func movable(b *bin) []*shard {
 	shards := slices.DeleteFunc(slices.Collect(b.shards), func(s *shard) bool { return s.Pinned || s.load == 0 })
-	slices.SortStableFunc(shards, func(x, y *shard) int { return cmp.Compare(y.load, x.load) })
+	sorting.Stable(shards, func(x, y *shard) int { return cmp.Compare(y.load, x.load) })
 	return shards
 }

@@ -3,6 +3,8 @@ package series
 import (
 	"cmp"
 	"slices"
+
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 )
 
 // Window selects the minutes of a metric from From up to but not including To, in periods that begin at From.
@@ -64,7 +66,7 @@ func (s *Sum) Points() []Point {
 	for p, stats := range s.periods {
 		points = append(points, Point{stats, p.minute, p.unit})
 	}
-	slices.SortFunc(points, func(a, b Point) int { return cmp.Or(cmp.Compare(a.Minute, b.Minute), cmp.Compare(a.Unit, b.Unit)) })
+	sorting.Sort(points, func(a, b Point) int { return cmp.Or(cmp.Compare(a.Minute, b.Minute), cmp.Compare(a.Unit, b.Unit)) })
 	return points
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb/internal/sqltext"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb/internal/trino"
 )
@@ -32,7 +33,7 @@ type edit struct {
 func (s *Session) rewrite(q *Query, sql string, o *outline) error {
 	r := rewriter{sql: sql, tokens: sqltext.Split(sql), now: s.started, edits: map[int]edit{}, calls: map[int]node{}}
 	// The parser copies some expressions, such as the operand of CASE, with their subqueries.
-	slices.SortFunc(o.tables, func(a, b node) int { return a.location() - b.location() })
+	sorting.Sort(o.tables, func(a, b node) int { return a.location() - b.location() })
 	tables := slices.CompactFunc(o.tables, func(a, b node) bool { return a.location() == b.location() })
 	if len(tables) > maxTableRefs {
 		return errorf(Exhausted, "the query has more than %d references to tables", maxTableRefs)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -100,7 +101,7 @@ func (f *search) candidates(x *index) (chunks []chunk) {
 			chunks = append(chunks, c)
 		}
 	}
-	slices.SortFunc(chunks, func(a, b chunk) int { return f.compare(f.start(a), f.start(b)) })
+	sorting.Sort(chunks, func(a, b chunk) int { return f.compare(f.start(a), f.start(b)) })
 	return chunks
 }
 
@@ -178,7 +179,7 @@ func (f *search) collect(ctx context.Context, rec record) error {
 
 // trim sorts the page, and ends it at its limits. A response repeats the log stream's name for each event.
 func (f *search) trim() {
-	slices.SortFunc(f.Events, func(a, b Event) int { return f.compare(a.Order, b.Order) })
+	sorting.Sort(f.Events, func(a, b Event) int { return f.compare(a.Order, b.Order) })
 	size := 0
 	for i, e := range f.Events {
 		if size += e.Size() + len(e.Stream); i == f.query.Limit || i > 0 && size > MaxBatchBytes {

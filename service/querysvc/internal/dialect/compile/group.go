@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/lib/lists"
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/library"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/sqltype"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/syntax"
@@ -100,7 +101,7 @@ func (c *compiler) groupingSets(n *syntax.GroupBy, outputs []*output, g *groupin
 		}
 	}
 	if n.Distinct {
-		slices.SortFunc(sets, slices.Compare)
+		sorting.Sort(sets, slices.Compare)
 		sets = slices.CompactFunc(sets, slices.Equal)
 	}
 	return sets

@@ -2,10 +2,10 @@ package rewrite
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/syntax"
 )
 
@@ -28,7 +28,7 @@ func (t *Text) replace(span syntax.Span, with string) { t.edits = append(t.edits
 func (t *Text) insert(at int, text string)            { t.replace(syntax.Span{Start: at, End: at}, text) }
 
 func (t *Text) apply() {
-	slices.SortStableFunc(t.edits, func(a, b edit) int { return cmp.Or(a.Start-b.Start, a.End-b.End) })
+	sorting.Stable(t.edits, func(a, b edit) int { return cmp.Or(a.Start-b.Start, a.End-b.End) })
 	var out strings.Builder
 	at := t.span.Start
 	for _, e := range t.edits {

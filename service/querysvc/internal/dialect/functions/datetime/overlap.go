@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/library"
 )
 
@@ -67,7 +68,7 @@ var dateParts = map[byte]struct{ name, unit, set string }{
 // dateFromSettings resolves fields that overlap, as Joda-Time does. It sets them from the largest to the
 // smallest, truncating after each. Then it sets them all again, and truncates only after the pattern's smallest field.
 func dateFromSettings(b *builder, settings []setting, hasClock bool) string {
-	slices.SortStableFunc(settings, func(a, b setting) int { return a.rank() - b.rank() })
+	sorting.Stable(settings, func(a, b setting) int { return a.rank() - b.rank() })
 	if settings[0].rank() > 1 {
 		settings = slices.Insert(settings, 0, setting{'y', "2000"})
 	}
