@@ -107,6 +107,14 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) serve(a *answer, w http.ResponseWriter, r *http.Request) {
 	// The server reads the rest of a body that is refused: it must not wait for it for ever.
 	_ = a.control.SetReadDeadline(time.Now().Add(firstGrace)) // the error would be that the connection knows none
+	if strings.HasPrefix(r.URL.Path, "/_") {
+		if to := h.router.find(r); to.op != nil && to.op.Public && to.op.AnyOrigin {
+			w.Header().Set("Access-Control-Allow-Origin", "*")
+			a.speak(to.api)
+			h.serveREST(a, r, to.op, to.values)
+			return
+		}
+	}
 	if err := h.origins.CheckOrigin(r); err != nil {
 		a.fail(&Error{Code: CodeAccessDenied, Message: err.Error(), Status: http.StatusForbidden})
 		return

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/runnel-io/runnel/api/awsapi/internal/duplex"
 	"github.com/runnel-io/runnel/api/awsapi/internal/query"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/auth"
@@ -35,6 +36,13 @@ func (h *Handler) serveREST(a *answer, r *http.Request, op *operation, values []
 	if b != nil {
 		req.free = func() { h.bodies.release(b, req.held) }
 		defer req.FreeBody()
+	} else if op.Duplex {
+		duplex.Enable(a.w, r)
+		defer func() {
+			if a.begun && !a.abort {
+				duplex.Drain(a.control, r)
+			}
+		}()
 	} else {
 		a.unread = r
 	}
@@ -88,7 +96,9 @@ func (h *Handler) openBody(a *answer, r *http.Request, req *Request, op *operati
 		}
 		req.known = true
 		if op.StreamBody && in.ContentLength != 0 { // an empty body is verified below, in case Serve does not read it
-			in.Body = &streamedBody{r.Context(), verified, a.control}
+			if !op.Duplex {
+				in.Body = &streamedBody{r.Context(), verified, a.control}
+			}
 			_ = a.control.SetReadDeadline(time.Now().Add(streamIdle)) // fails only if the connection has no deadlines
 			return nil, nil
 		}
@@ -232,6 +242,9 @@ func (w *response) ReadFrom(r io.Reader) (total int64, err error) {
 func (w *response) FlushError() error {
 	return w.timed(0, func() error { return responseError(w.a.control.Flush()) })
 }
+
+// Unwrap lets http.ResponseController set deadlines.
+func (w *response) Unwrap() http.ResponseWriter { return w.a.w }
 
 func (w *response) timed(bytes int, write func() error) error {
 	if w.ctx.Err() != nil {

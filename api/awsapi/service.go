@@ -96,9 +96,13 @@ type Operation struct {
 	// Read returns io.EOF, so Serve must not commit to it earlier. Otherwise, and in strict mode also
 	// if the request has no X-Amz-Content-Sha256, the body is verified first and limited to MaxBody.
 	StreamBody bool
+	// Duplex, with StreamBody, lets Serve respond while it reads. Serve must set the read deadline.
+	Duplex bool
 	// Public, instead of Resource, lets everyone call an HTTP route, also in strict mode. It is for
 	// what reveals no data, such as static files. The request's body is limited to 64 KiB.
 	Public bool
+	// AnyOrigin lets every web page call a Public route, whose URL must therefore be a secret.
+	AnyOrigin bool
 	// PerItem is for a batch whose items are allowed or denied one by one or, in any protocol, for an ARN
 	// that depends on stored state. Resource is then only for the audit log, and the handler must authorize.
 	PerItem bool

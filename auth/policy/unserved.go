@@ -7,7 +7,7 @@ import (
 
 // servedPrefixes are the services whose actions nodes authorize.
 var servedPrefixes = []string{
-	"athena", "cloudformation", "cloudwatch", "dynamodb", "firehose", "glue", "iam", "kinesis", "kinesisanalytics", "kms",
+	"athena", "cloudformation", "cloudwatch", "dynamodb", "firehose", "glue", "iam", "kinesis", "kinesisanalytics", "kinesisvideo", "kms",
 	"lambda", "logs", "runnel", "s3", "s3tables", "secretsmanager", "sns", "sqs", "ssm", "sts",
 }
 

@@ -52,6 +52,9 @@ type Body struct {
 func NewBody(r *http.Request, service string) (*Body, error) {
 	s, _ := Read(r) // an unsigned request can declare a digest too
 	b := &Body{from: r.Body, declared: s.payloadHash(r), length: r.ContentLength}
+	if isPutMedia(r, service) {
+		return b.asMedia()
+	}
 	switch b.declared {
 	case "":
 		if s.query != nil && service == serviceS3 {

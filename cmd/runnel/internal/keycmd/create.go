@@ -18,7 +18,7 @@ import (
 const (
 	// allData allows the AWS APIs that nodes serve or forward, charts, function logs and consumer groups.
 	// It does not allow uploading code, which needs runnel:UploadFunctionCode, nor writing, passing or assuming roles.
-	allData = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["kinesis:*","firehose:*","glue:*","athena:*","runnel:ListCharts","runnel:PutChart","runnel:DeleteChart","dynamodb:*","s3:*","cloudwatch:*","kinesisanalytics:*","lambda:*","logs:*","ssm:*","kms:*","cloudformation:*","datapipeline:*","ecr:*","sqs:*","sns:*","runnel:GetFunctionLogs"],"Resource":"*"},{"Effect":"Allow","Action":"runnel:*","Resource":"arn:aws:kinesis:*"}]}`
+	allData = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["kinesis:*","firehose:*","glue:*","athena:*","runnel:ListCharts","runnel:PutChart","runnel:DeleteChart","dynamodb:*","s3:*","cloudwatch:*","kinesisanalytics:*","kinesisvideo:*","lambda:*","logs:*","ssm:*","kms:*","cloudformation:*","datapipeline:*","ecr:*","sqs:*","sns:*","runnel:GetFunctionLogs"],"Resource":"*"},{"Effect":"Allow","Action":"runnel:*","Resource":"arn:aws:kinesis:*"}]}`
 	// everything allows also what operators do: keys, nodes and backups.
 	everything = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}`
 )

@@ -26,6 +26,7 @@ const (
 	readStreams    = "kinesis:Describe* kinesis:Get* kinesis:List* "
 	readDelivery   = "firehose:Describe* firehose:List* "
 	readSQL        = "kinesisanalytics:Describe* kinesisanalytics:Get* kinesisanalytics:List* "
+	readVideo      = "kinesisvideo:Describe* kinesisvideo:Get* kinesisvideo:List* "
 	readBuckets    = "s3:Get* s3:List* "
 	readTables     = "dynamodb:BatchGetItem dynamodb:Describe* dynamodb:GetItem dynamodb:List* dynamodb:Query dynamodb:Scan "
 	readFunctions  = "lambda:Get* lambda:List* "
@@ -46,7 +47,7 @@ var definitions = []definition{
 	{name: "AdministratorAccess", actions: "*"},
 	{"PowerUserAccess", "iam:ListRoles", `{"Effect":"Allow","NotAction":"iam:*","Resource":"*"}`},
 	{name: "ReadOnlyAccess", actions: readLogs + readMetrics + readStreams + readDelivery + readSQL + readBuckets + readTables + readFunctions +
-		readStacks + readParameters + readKeys + readRoles + readQueues + readTopics +
+		readStacks + readParameters + readKeys + readRoles + readQueues + readTopics + readVideo +
 		"athena:BatchGet* athena:Get* athena:List* ecr:Describe* glue:BatchGet* glue:Get* glue:List* glue:SearchTables"},
 	{name: "AWSDenyAll", statement: `{"Effect":"Deny","Action":"*","Resource":"*"}`},
 
@@ -79,6 +80,8 @@ var definitions = []definition{
 		`{"Effect":"Allow","Action":"iam:PassRole","Resource":"arn:aws:iam::*:role/service-role/kinesis-analytics*"}`,
 	},
 	{name: "AmazonKinesisAnalyticsReadOnly", actions: readSQL},
+	{name: "AmazonKinesisVideoStreamsFullAccess", actions: "kinesisvideo:*"},
+	{name: "AmazonKinesisVideoStreamsReadOnlyAccess", actions: readVideo},
 
 	{name: "AmazonS3FullAccess", actions: "s3:*"},
 	{name: "AmazonS3ReadOnlyAccess", actions: readBuckets},
