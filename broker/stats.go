@@ -42,7 +42,7 @@ func (b *Broker) ShardStats() []ShardStats {
 			addPart(&out[listed[st.ID]], sh, part, st)
 		}
 	}
-	return slices.DeleteFunc(append(out, b.forwardedShardStats(listed)...), func(s ShardStats) bool { return logstore.Is(s.StreamName) })
+	return slices.DeleteFunc(append(out, b.forwardedShardStats(listed)...), func(s ShardStats) bool { return logstore.Managed(s.StreamName) })
 }
 
 // addPart adds what one group knows of a shard to its statistics.

@@ -24,7 +24,7 @@ func (b *Broker) Lookup(name string) (StreamInfo, error) {
 // CREATING. With Config.AwaitChanges, this method and those below return when the change is complete.
 // Errors: CodeInUse if the name is taken, CodeLimitExceeded.
 func (b *Broker) CreateStream(ctx context.Context, spec StreamSpec) error {
-	if err := b.checkRegionOf(spec.Name); err != nil && !b.Exists(spec.Name) && !logstore.Is(spec.Name) {
+	if err := b.checkRegionOf(spec.Name); err != nil && !b.Exists(spec.Name) && !logstore.Managed(spec.Name) {
 		return err
 	}
 	if err := b.requireCompression(ctx, spec.Compression); err != nil {

@@ -168,7 +168,7 @@ func (m *Machine) removed(c *Removed) *stream.Error {
 }
 
 func (m *Machine) setRetention(c *SetRetention, answer *any) *stream.Error {
-	if err := CheckRetention(int(c.Hours)); err != nil && !logstore.Is(c.Name) {
+	if err := CheckRetention(int(c.Hours)); err != nil && !logstore.Managed(c.Name) {
 		return err
 	}
 	old, err := m.byName(c.Name)

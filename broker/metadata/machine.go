@@ -295,10 +295,10 @@ func (m *Machine) count(old, s *Stream) {
 		if s == nil {
 			return
 		}
-		if !logstore.Is(s.Name) {
+		if !logstore.Managed(s.Name) {
 			m.charged += sign * s.charged()
 		}
-		if s.Status == Creating && !s.Restoring() && !logstore.Is(s.Name) {
+		if s.Status == Creating && !s.Restoring() && !logstore.Managed(s.Name) {
 			m.creating += sign
 		}
 		if s.settings.Mode == OnDemand && !stream.BehindDelivery(s.Name) {

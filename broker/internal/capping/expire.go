@@ -49,7 +49,7 @@ func (svc *Service) freeSpace(ctx context.Context, rounds <-chan round) {
 				errs = append(errs, g.reclaim(ctx, r.streams, anyClass))
 			}
 		}
-		if r.hasLogs() && time.Since(unpinned) > unpinEvery {
+		if r.pinsSegments() && time.Since(unpinned) > unpinEvery {
 			unpinned = time.Now()
 			errs = append(errs, svc.unpin(ctx))
 		}

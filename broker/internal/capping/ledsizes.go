@@ -3,11 +3,13 @@ package capping
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/meter"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/domain/logstore"
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -50,10 +52,12 @@ func (svc *Service) LedSizes(ctx context.Context) []LedSize {
 	var all []LedSize
 	for s := range svc.meta.All {
 		if size, ok := totals[s.ID]; ok && !size.Partial && !logstore.Is(s.Name) {
-			all = append(all, LedSize{s.Name, size})
+			all = append(all, LedSize{logstore.Shown(svc.home, s.Name), size})
 		}
 	}
-	return all
+	// A deleted video stream can briefly exist beside its successor, and metrics need distinct labels.
+	sorting.Stable(all, func(a, b LedSize) int { return strings.Compare(a.Stream, b.Stream) })
+	return slices.CompactFunc(all, func(a, b LedSize) bool { return a.Stream == b.Stream })
 }
 
 // refreshLedSizes starts a refresh unless one is running. The channel is closed when it ends.

@@ -62,7 +62,7 @@ func (svc *Service) limitsOf(set *caps.Set, name string) (limits []limit) {
 		return nil
 	}
 	of, _ := svc.home.Split(name)
-	own, account := subject{oneStream, name}, subject{wholeAccount, of.Account}
+	own, account := subject{oneStream, logstore.Shown(svc.home, name)}, subject{wholeAccount, of.Account}
 	if stream.BehindDelivery(name) {
 		own = subject{directPuts, of.Account}
 	} else if logstore.Is(name) {

@@ -17,8 +17,9 @@ const unpinEvery = time.Minute
 // SetLogCaps sets the caps on logs. They come from this node's flags, and the metadata leader's decide.
 func (svc *Service) SetLogCaps(c logstore.Caps) { svc.logCaps.Store(&c) }
 
-func (r round) hasLogs() bool {
-	return slices.ContainsFunc(r.limits, func(l limit) bool { return l.scope == oneLogGroup })
+// pinsSegments reports whether a stream may keep segments for longer than any user's stream can.
+func (r round) pinsSegments() bool {
+	return slices.ContainsFunc(r.streams, func(s *metadata.Stream) bool { return logstore.Managed(s.Name) })
 }
 
 // unpin removes the expired blocks of all streams from the segments that logs can hold for longer. The
@@ -40,9 +41,11 @@ func mixesRetentions(class uint8) bool {
 func anyClass(uint8) bool { return true }
 
 // LogStores returns the names of the streams that hold logs, as far as this node knows.
-func (svc *Service) LogStores() (names []string) {
+func (svc *Service) LogStores() []string { return svc.names(logstore.Is) }
+
+func (svc *Service) names(match func(name string) bool) (names []string) {
 	for s := range svc.meta.All {
-		if logstore.Is(s.Name) {
+		if match(s.Name) {
 			names = append(names, s.Name)
 		}
 	}

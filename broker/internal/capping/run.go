@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/meter"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/domain/logstore"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -67,7 +68,8 @@ func (svc *Service) newRound() round {
 	r := round{members: map[subject][]*metadata.Stream{}, totals: map[subject]meter.Size{}}
 	for s := range svc.meta.All {
 		limits := svc.limitsOf(set, s.Name)
-		if len(limits) > 0 {
+		// Video can expire long before the rest of its segment, and only measured streams are reclaimed.
+		if len(limits) > 0 || logstore.IsVideo(s.Name) {
 			r.streams = append(r.streams, s)
 		}
 		for _, l := range limits {

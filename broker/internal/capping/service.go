@@ -65,6 +65,7 @@ func New(groups *shardgroup.Service, ctl *control.Service, views *shardview.Serv
 	svc.SetLogCaps(logstore.Caps{})
 	cluster.Handle(c, callMeasure, svc.handleMeasure)
 	cluster.Handle(c, callExpire, svc.handleExpire)
+	cluster.Handle(c, callHorizon, svc.handleHorizon)
 	cluster.Handle(c, callCheckpoints, svc.handleCheckpoints)
 	c.Health().Add(svc.conditions)
 	c.Health().Add(svc.unreadConditions)
@@ -95,11 +96,12 @@ func (svc *Service) CheckRegion(of stream.Realm) error { return svc.Current().Ch
 // SetStream changes the cap of a stream and returns it. edit may be called several times. A new cap
 // needs an existing stream, so that a misspelled name is noticed.
 func (svc *Service) SetStream(ctx context.Context, name string, edit func(*caps.Cap)) (c caps.Cap, err error) {
-	if err := stream.CheckFullName(name); err != nil {
+	if name, err = logstore.ParseShown(svc.home, name); err != nil {
 		return c, err
 	}
 	err = svc.update(ctx, func(set *caps.Set) (err error) {
-		if _, exists := svc.meta.Stream(name); stream.Hidden(name) || !exists && set.Streams[name].IsZero() {
+		exists := len(svc.names(func(full string) bool { return logstore.Shown(svc.home, full) == name })) > 0
+		if stream.Hidden(name) || !exists && set.Streams[name].IsZero() {
 			return svc.groups.Account().NoStream(name)
 		}
 		c, err = editCap(set.Streams, name, edit)

@@ -93,7 +93,7 @@ func newControlRates(account metadata.Account, enabled bool) *controlRates {
 // charge counts a request against its budget, or returns the throttling error. Each account and
 // region has its own budgets.
 func (c *controlRates) charge(a metadata.Admission, now time.Time) error {
-	if !c.enabled || logstore.Is(a.Subject) {
+	if !c.enabled || logstore.Managed(a.Subject) {
 		return nil
 	}
 	home := c.account.Realm()

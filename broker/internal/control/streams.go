@@ -54,7 +54,7 @@ func (svc *Service) CreateStreamLocal(ctx context.Context, spec StreamSpec) erro
 	if err := stream.CheckFullName(name); err != nil {
 		return err
 	}
-	if logstore.Is(name) {
+	if logstore.Managed(name) {
 		return svc.createLogStore(ctx, spec)
 	}
 	if spec.OnDemand && shards == 0 {
@@ -97,7 +97,7 @@ func (svc *Service) CreateStreamLocal(ctx context.Context, spec StreamSpec) erro
 	return err
 }
 
-// createLogStore creates the one shard of a log group. The limits and delays of users' streams do not apply.
+// createLogStore creates the one shard of a log group or video stream. The limits and delays of users' streams do not apply.
 func (svc *Service) createLogStore(ctx context.Context, spec StreamSpec) error {
 	if err := svc.admit(OpCreateStream.admission(spec.Name)); err != nil {
 		return err
@@ -243,7 +243,7 @@ func (svc *Service) UpdateShardCountLocal(ctx context.Context, name string, targ
 
 // SetRetentionLocal is Broker.SetRetention on the metadata leader.
 func (svc *Service) SetRetentionLocal(ctx context.Context, name string, hours int, dir stream.RetentionChange) error {
-	if err := metadata.CheckRetention(hours); err != nil && !logstore.Is(name) {
+	if err := metadata.CheckRetention(hours); err != nil && !logstore.Managed(name) {
 		return err
 	}
 	op := OpIncreaseRetention

@@ -6,6 +6,7 @@ package keyname
 import (
 	"context"
 
+	"github.com/runnel-io/runnel/internal/domain/logstore"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -25,7 +26,7 @@ func With(ctx context.Context, s Scope) context.Context { return context.WithVal
 
 // ForStream is With for the full name of a stream or delivery stream.
 func ForStream(ctx context.Context, home stream.Realm, name string, previous []byte) context.Context {
-	realm, _ := home.Split(home.Shown(name))
+	realm, _ := home.Split(home.Shown(logstore.Shown(home, name)))
 	return With(ctx, Scope{realm, previous})
 }
 

@@ -1,5 +1,6 @@
-// Package logstore names the hidden streams that hold the events of log groups. The broker keeps them
-// out of the limits and caps of users' streams, and caps them separately. See docs/format/logs.md.
+// Package logstore names the hidden streams that hold log groups and video streams. The broker keeps them
+// out of the limits of users' streams. Logs have caps of their own, and video is capped like users' streams.
+// See docs/format/logs.md and video.md.
 package logstore
 
 import (
@@ -22,14 +23,19 @@ type Caps struct{ GroupBytes, AccountBytes int64 }
 func Name(of stream.Realm, id string) string { return of.Account + infix + of.Region + "." + id }
 
 // Is reports whether a stream holds the events of a log group.
-func Is(full string) bool {
+func Is(full string) bool { return hasInfix(full, infix) }
+
+// Managed reports whether a stream holds a log group or a video stream.
+func Managed(full string) bool { return Is(full) || IsVideo(full) }
+
+func hasInfix(full, infix string) bool {
 	const accountBytes = 12
 	return len(full) > accountBytes && strings.HasPrefix(full[accountBytes:], infix)
 }
 
-// Realm returns the realm that was given to Name.
+// Realm returns the realm that was given to Name or VideoName.
 func Realm(full string) stream.Realm {
-	account, rest, _ := strings.Cut(full, infix)
+	hidden, rest := stream.Realm{}.Split(full)
 	region, _, _ := strings.Cut(rest, ".")
-	return stream.Realm{Account: account, Region: region}
+	return stream.Realm{Account: hidden.Account, Region: region}
 }

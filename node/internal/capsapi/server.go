@@ -78,12 +78,16 @@ func (s *server) ListCaps(ctx context.Context, _ *runnelv1.ListCapsRequest) (*ru
 	}
 	set := s.broker.Caps().Current()
 	accounts := slices.Collect(maps.Keys(set.Accounts))
+	streams := slices.Collect(maps.Keys(set.Streams))
 	for st := range s.meta.All {
 		accounts = append(accounts, s.accountOf(st.Name))
+		if logstore.IsVideo(st.Name) { // no other call shows their sizes
+			streams = append(streams, s.shown(st.Name))
+		}
 	}
 	return &runnelv1.ListCapsResponse{
 		Accounts: s.accountSizes(ctx, sortedSet(accounts)...),
-		Streams:  s.streamSizes(ctx, slices.Sorted(maps.Keys(set.Streams))...),
+		Streams:  s.streamSizes(ctx, sortedSet(streams)...),
 	}, nil
 }
 
@@ -96,6 +100,7 @@ func (s *server) SetCap(ctx context.Context, req *runnelv1.SetCapRequest) (*runn
 		return nil, wire.Status(stream.Errorf(stream.CodeValidation, "regions can be capped for an account, not for a stream"))
 	case req.GetStream() != "":
 		name, resource, set, measure = s.home.Full(s.home.Split(req.GetStream())), s.home.ARN(req.GetStream()), s.broker.Caps().SetStream, s.streamSizes
+		name, _ = logstore.ParseShown(s.home, name) // SetStream reports the error
 	}
 	grpcapi.AuditAs(ctx, fmt.Sprintf("%.300s", resource))
 	c, err := set(ctx, name, func(c *caps.Cap) {
@@ -130,8 +135,10 @@ func (s *server) accountOf(name string) string {
 }
 
 func (s *server) streamSizes(ctx context.Context, names ...string) []*runnelv1.StoredSize {
-	return s.sizes(ctx, names, s.broker.Caps().Current().Streams, func(name string) string { return name })
+	return s.sizes(ctx, names, s.broker.Caps().Current().Streams, s.shown)
 }
+
+func (s *server) shown(name string) string { return logstore.Shown(s.home, name) }
 
 func (s *server) accountSizes(ctx context.Context, ids ...string) []*runnelv1.StoredSize {
 	return s.sizes(ctx, ids, s.broker.Caps().Current().Accounts, s.accountOf)

@@ -26,11 +26,12 @@ commands need operator access.`,
 	cmd.AddCommand(newCapList(std), newCapSet(std, remote.Stream, &cobra.Command{
 		Use:   "stream NAME",
 		Short: "Set or remove the cap of a stream",
-		Long:  "Change the given settings of a stream's cap. The cap also applies to a later stream with the same name.",
+		Long:  "Change the given settings of a stream's cap. The cap also applies to a later stream with the same name.\nFor a video stream, write video:NAME.",
 		Example: `  runnel cap stream orders --size 50GiB
   runnel cap stream logs --size 10GiB --when-full expire
+  runnel cap stream video:door --size 200GiB --when-full expire
   runnel cap stream orders --size none`,
-		Args: remote.StreamName,
+		Args: cli.OneArg("specify one stream"),
 	}), newCapSet(std, remote.Cluster, &cobra.Command{
 		Use:   "account ID",
 		Short: "Set or remove the caps of an account",

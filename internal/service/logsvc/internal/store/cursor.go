@@ -26,7 +26,7 @@ type position struct {
 
 // end returns the position after a group's last event.
 func (s *Store) end(ctx context.Context, g *Group) (position, error) {
-	shard, err := s.open(ctx, g)
+	shard, err := s.hidden(g).Open(ctx)
 	shards, _ := s.env.Broker.Route(ctx, g.hiddenName())
 	if err != nil || len(shards) == 0 {
 		return position{}, cmp.Or(err, errNoGroup)
@@ -77,7 +77,7 @@ func (s *Store) Cursor(ctx context.Context, f *Filter) (*Cursor, error) {
 	if err != nil {
 		return nil, err
 	}
-	shard, err := s.open(ctx, g)
+	shard, err := s.hidden(g).Open(ctx)
 	if at.Source != shard.Stream { // a backup has the filter, but not yet the hidden stream
 		at = &position{Source: shard.Stream, Next: 1}
 	}

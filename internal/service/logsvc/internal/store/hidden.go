@@ -1,14 +1,12 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"time"
 
-	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/domain/compression"
 	"github.com/runnel-io/runnel/internal/domain/logstore"
-	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/service/hiddenstream"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -26,40 +24,11 @@ func (g *Group) retentionHours() int {
 	return int(g.RetentionDays)*24 + 2
 }
 
-// lookup returns the shard of a group. ok is false if the group has never stored an event.
-func (s *Store) lookup(ctx context.Context, g *Group) (_ stream.ShardID, ok bool, _ error) {
-	info, err := s.env.Broker.Lookup(g.hiddenName())
-	if err != nil || info.Status == stream.StatusCreating {
-		info, err = s.env.Broker.Latest(ctx, g.hiddenName())
-	}
-	switch {
-	case stream.CodeOf(err) == stream.CodeNotFound:
-		return stream.ShardID{}, false, nil
-	case info.Status == stream.StatusDeleting:
-		err = errNoGroup
-	}
-	return stream.ShardID{Stream: info.ID}, err == nil && info.Status != stream.StatusCreating, err
-}
-
-// open returns the shard of a group, and creates its hidden stream if necessary.
-func (s *Store) open(ctx context.Context, g *Group) (stream.ShardID, error) {
-	for attempt := 1; ; attempt++ {
-		shard, ok, err := s.lookup(ctx, g)
-		if ok || err != nil {
-			return shard, err
-		}
-		if !s.env.Broker.Exists(g.hiddenName()) {
-			// Without compression, the cap also bounds what a search has to read.
-			err := s.env.Broker.CreateStream(ctx, broker.StreamSpec{
-				Name: g.hiddenName(), Shards: 1, RetentionHours: g.retentionHours(), MaxRecordKiB: maxRecordKiB, Compression: compression.None,
-			})
-			if err != nil && stream.CodeOf(err) != stream.CodeInUse {
-				return shard, err
-			}
-		}
-		if err := retry.Wait(ctx, retry.Backoff(2*time.Millisecond, 100*time.Millisecond, attempt)); err != nil {
-			return shard, stream.Wrap(stream.CodeUnavailable, err, "The log group is not ready yet.")
-		}
+// hidden describes the stream of a group, which exists once the group has stored an event.
+func (s *Store) hidden(g *Group) hiddenstream.Stream {
+	return hiddenstream.Stream{
+		Broker: s.env.Broker, Name: g.hiddenName(), RetentionHours: g.retentionHours(), MaxRecordKiB: maxRecordKiB,
+		Noun: "log group", Deleted: errNoGroup,
 	}
 }
 
@@ -97,20 +66,13 @@ func (s *Store) Sweep(ctx context.Context) (failed error) {
 
 // reconcile makes a hidden stream follow its group, which is nil if it has been deleted.
 func (s *Store) reconcile(ctx context.Context, name string, g *Group) error {
-	info, err := s.env.Broker.Lookup(name)
-	switch {
-	case err != nil || info.Status != stream.StatusActive:
-		return nil
-	case g == nil:
-		return s.env.Broker.DeleteStream(ctx, name, true)
-	case info.RetentionHours == g.retentionHours():
-		return nil
+	if g == nil {
+		return hiddenstream.Delete(ctx, s.env.Broker, name)
 	}
-	// Expiry cannot be undone, so do not act on an old copy of the group.
-	if g, err = s.Groups.Get(ctx, g.Realm, g.Name); err != nil || g.hiddenName() != name {
-		return err
-	}
-	return s.env.Broker.SetRetention(ctx, name, g.retentionHours(), stream.RetentionSet)
+	return s.hidden(g).Reconcile(ctx, func() (hiddenstream.Stream, error) {
+		current, err := s.Groups.Get(ctx, g.Realm, g.Name)
+		return s.hidden(cmp.Or(current, g)), err
+	})
 }
 
 // StoredBytes returns the size that a group had within the last second.

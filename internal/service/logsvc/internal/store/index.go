@@ -86,7 +86,7 @@ func (x *index) add(rec record) {
 // withIndex brings a group's index up to date and passes it to use, unless the group has never stored an
 // event. A call that times out keeps its progress for the next.
 func (s *Store) withIndex(ctx context.Context, g *Group, use func(*index)) error {
-	shard, ok, err := s.lookup(ctx, g)
+	shard, ok, err := s.hidden(g).Lookup(ctx)
 	if !ok {
 		return err
 	}

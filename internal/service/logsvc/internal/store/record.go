@@ -162,7 +162,7 @@ func (s *Store) Append(ctx context.Context, g *Group, batches ...Batch) (int, er
 	if err != nil {
 		return 0, err
 	}
-	if _, err := s.open(ctx, g); err != nil {
+	if _, err := s.hidden(g).Open(ctx); err != nil {
 		return 0, err
 	}
 	results, err := s.env.Broker.Put(ctx, g.hiddenName(), lists.Map(batches, func(b Batch) stream.PutRecord {
