@@ -1,0 +1,115 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"io"
+
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/lib/varint"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	recordBytes  = 64 << 10
+	batchRecords = 16 // of one put, and so of a block
+	// ReadBytes is about the most that the reader of a fragment holds. Its caller accounts for that.
+	ReadBytes = batchRecords * recordBytes
+)
+
+var errStale = stream.Errorf(stream.CodeUnavailable, "The fragment cannot be read until its shard has a leader.")
+
+// recordHeader says where a record's bytes belong. Between a fragment's records, the log can have those
+// of a fenced upload, and copies from a put that was repeated.
+type recordHeader struct{ upload, number, offset uint64 }
+
+func (h recordHeader) append(b []byte) []byte {
+	return varint.Append(append(b, formatVersion), h.upload, h.number, h.offset)
+}
+
+// reader reads the payload of a fragment.
+type reader struct {
+	ctx      context.Context
+	broker   *broker.Broker
+	fragment Fragment
+	at       broker.Place
+	want     recordHeader
+	pieces   [][]byte // fetched, but not yet returned
+}
+
+// Open returns a reader of a fragment's payload, which is also an io.WriterTo. It fetches the first
+// bytes, so a fragment that has just expired fails with ErrGone here. A slow reader can still get it later.
+func (s *Store) Open(ctx context.Context, v *Stream, f Fragment) (io.Reader, error) {
+	shard, ok, err := s.hidden(v).Lookup(ctx)
+	if !ok {
+		return nil, cmp.Or(err, ErrDeleted)
+	}
+	r := &reader{ctx: ctx, broker: s.env.Broker, fragment: f, at: broker.Place{Shard: shard, Next: f.first}, want: recordHeader{number: f.Number}}
+	if err := r.fill(); err != nil && err != io.EOF {
+		return nil, err
+	}
+	return r, nil
+}
+
+// fill returns nil if there is a piece.
+func (r *reader) fill() (err error) {
+	for len(r.pieces) == 0 && err == nil {
+		if r.pieces = nil; int64(r.want.offset) == r.fragment.Size { // nil lets go of the last block
+			return io.EOF
+		}
+		err = withRetries(r.ctx, r.fetch)
+	}
+	return err
+}
+
+func (r *reader) fetch(ctx context.Context) error {
+	part, err := r.broker.ReadShard(ctx, r.at, 0, int(min(r.fragment.Size-int64(r.want.offset)+1024, ReadBytes/2)))
+	switch {
+	case err != nil:
+		return orDeleted(err)
+	case len(part.Blocks) == 0 && part.Stale:
+		return errStale
+	case len(part.Blocks) == 0 && part.Next <= r.at.Next, r.at.Next > r.fragment.last:
+		return ErrGone
+	}
+	for stamp, record := range (stream.ReadResult{Shard: part.Shard, Blocks: part.Blocks}).Records() {
+		data := varint.NewReader(record.Data)
+		version, header := data.Byte(), recordHeader{data.Uint64(), data.Uint64(), data.Uint64()}
+		if stamp.Sequence.Position == r.fragment.first {
+			r.want.upload = header.upload
+		}
+		if version == formatVersion && header == r.want && data.Len() > 0 {
+			r.want.offset += uint64(data.Len())
+			r.pieces = append(r.pieces, data.Rest())
+		}
+	}
+	r.at.Next = part.Next
+	return nil
+}
+
+func (r *reader) Read(p []byte) (int, error) {
+	if err := r.fill(); err != nil {
+		return 0, err
+	}
+	return r.consume(copy(p, r.pieces[0])), nil
+}
+
+func (r *reader) WriteTo(w io.Writer) (total int64, err error) {
+	for err = r.fill(); err == nil; err = r.fill() {
+		n, err := w.Write(r.pieces[0])
+		if total += int64(r.consume(n)); err != nil {
+			return total, err
+		}
+	}
+	if err == io.EOF {
+		err = nil
+	}
+	return total, err
+}
+
+func (r *reader) consume(n int) int {
+	if r.pieces[0] = r.pieces[0][n:]; len(r.pieces[0]) == 0 {
+		r.pieces = r.pieces[1:]
+	}
+	return n
+}

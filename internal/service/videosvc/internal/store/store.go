@@ -1,0 +1,219 @@
+// Package store keeps video streams. It knows nothing of Matroska, and checks no permissions.
+//
+// A video stream is a resource row, a hidden stream with the bytes of its fragments, and an index in a
+// key-value partition of its own. A fragment is visible once it is in the index, and until its first
+// byte expires. docs/format/video.md describes the rows and records.
+package store
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/domain/logstore"
+	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/service/formatgate"
+	"github.com/runnel-io/runnel/internal/service/hiddenstream"
+	"github.com/runnel-io/runnel/internal/service/resource"
+	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	// Partition holds the rows of all video streams, but not their indexes.
+	Partition kv.Partition = "video"
+	// MaxRetentionHours is ten years, as on AWS.
+	MaxRetentionHours = 87600
+
+	maxStreams = 1000            // of an account; every node measures each once a second
+	liveBuffer = 5 * time.Minute // what a stream without retention keeps, as on AWS
+)
+
+// Errors that callers tell apart with errors.Is.
+var (
+	ErrVersion error = stream.Errorf(stream.CodeInvalidArgument, "The video stream has another version. DescribeStream returns the current one.")
+	ErrDeleted error = stream.Errorf(stream.CodeNotFound, "The video stream has been deleted.")
+	ErrFenced  error = stream.Errorf(stream.CodeFenced, "A newer upload has taken over the video stream.")
+	ErrGone    error = stream.Errorf(stream.CodeNotFound, "The fragment does not exist, or has expired.")
+)
+
+// Stream is a video stream.
+type Stream struct {
+	ID             string            `json:"id"` // differs from the ID of a deleted stream with the same name
+	Realm          stream.Realm      `json:"realm"`
+	Name           string            `json:"name"`
+	Version        string            `json:"version"`
+	CreatedMs      int64             `json:"createdMs"`
+	DeviceName     string            `json:"deviceName,omitempty"`
+	MediaType      string            `json:"mediaType,omitempty"`
+	KeyID          string            `json:"keyId,omitempty"` // without one, fragments are not encrypted
+	RetentionHours int               `json:"retentionHours,omitempty"`
+	Tags           map[string]string `json:"tags,omitempty"`
+	// FloorMs is the horizon at the last update, so that a longer retention revives nothing.
+	FloorMs int64 `json:"floorMs,omitempty"`
+}
+
+// ARN returns the stream's ARN, which ends in its creation time.
+func (v *Stream) ARN() string {
+	return awsarn.New("kinesisvideo", v.Realm, fmt.Sprintf("stream/%s/%d", v.Name, v.CreatedMs))
+}
+
+// horizonMs returns the server time before which the retention hides fragments.
+func (v *Stream) horizonMs(now time.Time) int64 {
+	return max(v.FloorMs, now.Add(-cmp.Or(time.Duration(v.RetentionHours)*time.Hour, liveBuffer)).UnixMilli())
+}
+
+func checkRetention(_ context.Context, _ *kv.Txn, v *Stream) error {
+	if v.RetentionHours < 0 || v.RetentionHours > MaxRetentionHours {
+		return stream.Errorf(stream.CodeInvalidArgument, "The retention must be 0 to %d hours, not %d.", MaxRetentionHours, v.RetentionHours)
+	}
+	return nil
+}
+
+// Store is safe for concurrent use.
+type Store struct {
+	// Streams may be read and tagged. Only the methods of Store may change them otherwise.
+	Streams *resource.Collection[Stream]
+
+	env     *service.Env
+	writes  *memory.Share
+	commits *notifier
+}
+
+// New returns the store of a node, and writes nothing.
+func New(env *service.Env) *Store {
+	return &Store{
+		env: env, writes: env.Memory.Share(memory.VideoWrites), commits: newNotifier(env.Broker),
+		Streams: resource.New(env, resource.Definition[Stream]{
+			Partition: Partition, Kind: "stream", Noun: "Video stream", Check: checkRetention, Layout: resource.Layout[Stream]{Unique: true},
+			Quota: resource.Quota{Limit: maxStreams, AllRegions: true}, Tags: func(v *Stream) *map[string]string { return &v.Tags },
+		}),
+	}
+}
+
+func (s *Store) hidden(v *Stream) hiddenstream.Stream {
+	return hiddenstream.Stream{
+		Broker: s.env.Broker, Name: logstore.VideoName(v.Realm, v.Name, v.ID), RetentionHours: max(v.RetentionHours, 1),
+		Noun: "video stream", Deleted: ErrDeleted,
+	}
+}
+
+// Create stores a new stream with the settings of v, and returns it.
+func (s *Store) Create(ctx context.Context, v Stream) (*Stream, error) {
+	if err := formatgate.Require(ctx, s.env.Broker.Cluster(), "a video stream"); err != nil {
+		return nil, err
+	}
+	v.ID, v.Version, v.CreatedMs = rand.Text(), rand.Text(), s.env.Now().UnixMilli()
+	if _, err := s.Streams.Create(ctx, v.Realm, v.Name, &v); err != nil {
+		return nil, err
+	}
+	// This is where an unusable key shows. After a passing failure, the first upload completes the stream.
+	if err := s.prepare(ctx, &v); err != nil && !stream.CodeOf(err).Retryable() {
+		return nil, cmp.Or(s.Delete(ctx, &v, ""), err)
+	}
+	return &v, nil
+}
+
+// prepare returns when the hidden stream exists and, if there is a key, accepts only encrypted records.
+func (s *Store) prepare(ctx context.Context, v *Stream) error {
+	hidden := s.hidden(v)
+	_, err := hidden.Open(ctx)
+	for err == nil && v.KeyID != "" {
+		var info stream.StreamInfo
+		switch info, err = s.env.Broker.Lookup(hidden.Name); {
+		case err != nil:
+			return ErrDeleted
+		case info.Status != stream.StatusActive:
+			err = retry.Wait(ctx, 20*time.Millisecond)
+		case info.KeyID != "":
+			return nil
+		default:
+			if err := s.env.Broker.StartEncryption(ctx, hidden.Name, v.KeyID); stream.CodeOf(err) != stream.CodeInUse {
+				return err
+			}
+		}
+	}
+	return err
+}
+
+// current reads a stream again.
+func (s *Store) current(ctx context.Context, v *Stream) (*Stream, error) {
+	stored, err := s.Streams.Get(ctx, v.Realm, v.Name)
+	if err != nil {
+		return nil, orDeleted(err)
+	}
+	return stored, v.checkSame(stored, "")
+}
+
+func (v *Stream) checkSame(stored *Stream, version string) error {
+	switch {
+	case stored == nil || stored.ID != v.ID:
+		return ErrDeleted
+	case version != "" && stored.Version != version:
+		return ErrVersion
+	}
+	return nil
+}
+
+// Update lets edit change the retention, device name or media type. Unless version is "", the stream must have it.
+func (s *Store) Update(ctx context.Context, v *Stream, version string, edit func(*Stream) error) error {
+	updated, err := s.Streams.Update(ctx, v.Realm, v.Name, func(stored *Stream) error {
+		if err := v.checkSame(stored, version); err != nil {
+			return err
+		}
+		stored.Version, stored.FloorMs = rand.Text(), stored.horizonMs(s.env.Now())
+		return edit(stored)
+	})
+	if err == nil {
+		_ = s.reconcile(ctx, updated) // sweep tries again
+	}
+	return err
+}
+
+// Delete deletes a stream with its fragments. Unless version is "", the stream must have it.
+func (s *Store) Delete(ctx context.Context, v *Stream, version string) error {
+	_, err := s.Streams.Change(ctx, v.Realm, v.Name, func(stored *Stream, _ *kv.Txn) (*Stream, error) {
+		return nil, v.checkSame(stored, version)
+	})
+	if err == nil {
+		_ = s.remove(ctx, s.hidden(v).Name) // sweep tries again
+		s.commits.announce(ctx, v.ID)
+	}
+	return err
+}
+
+// orDeleted keeps the name of a deleted hidden stream out of an error.
+func orDeleted(err error) error {
+	if stream.CodeOf(err) == stream.CodeNotFound {
+		return ErrDeleted
+	}
+	return err
+}
+
+// withRetries repeats an idempotent step for long enough to outlast an election.
+func withRetries(ctx context.Context, step func(context.Context) error) error {
+	const patience, patienceWhenFull = 20 * time.Second, 2 * time.Second
+	limited, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for attempt, began := 1, time.Now(); ; attempt++ {
+		err := step(limited)
+		code := stream.CodeOf(err)
+		// A cap can throttle until its next measurement. Waiting longer would only hold memory.
+		full := (code == stream.CodeThroughputExceeded || code == stream.CodeDiskFull) && time.Since(began) > patienceWhenFull
+		again := code.Retryable() || isConflict(err) || errors.Is(err, context.DeadlineExceeded)
+		if full || !again || !retry.Sleep(limited, retry.Backoff(10*time.Millisecond, 250*time.Millisecond, attempt)) {
+			return err
+		}
+	}
+}
+
+func isConflict(err error) bool {
+	_, ok := errors.AsType[*kv.ConditionError](err)
+	return ok
+}

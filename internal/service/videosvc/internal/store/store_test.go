@@ -1,0 +1,210 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"log/slog"
+	"math"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/domain/caps"
+	"github.com/runnel-io/runnel/internal/service/testbroker"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/keyring"
+	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/stream"
+)
+
+type fixture struct {
+	*Store
+	t    *testing.T
+	node *testbroker.Node
+	ctx  context.Context
+	v    *Stream
+}
+
+// simulate runs a test with an encrypted stream outside the home region.
+func simulate(t *testing.T, retentionHours int, test func(*fixture)) {
+	synctest.Test(t, func(t *testing.T) {
+		ring := &keyring.Ring{}
+		must(ring.Create(keyring.DefaultAlias, time.Now()))
+		n := testbroker.StartWithKeys(t, ring)
+		f := &fixture{Store: New(&service.Env{Broker: n.Broker, KV: n.KV, Now: time.Now, Logger: slog.Default()}), t: t, node: n, ctx: t.Context()}
+		f.v = must(f.Create(f.ctx, Stream{
+			Realm: stream.Realm{Account: "111122223333", Region: "eu-west-1"}, Name: "front.door", RetentionHours: retentionHours, KeyID: keyring.DefaultAlias,
+		}))
+		test(f)
+		f.equal("reserved memory", f.writes.Used(), 0)
+	})
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func (f *fixture) equal(what string, got, want any) {
+	f.t.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		f.t.Fatalf("%s: got %.500s, want %.500s", what, fmt.Sprint(got), fmt.Sprint(want))
+	}
+}
+
+func payload(producerMs int64, size int) []byte { return testenv.Noise(fmt.Sprint(producerMs), size) }
+
+func send(u *Upload, producerMs int64, size int, persisted func(Fragment)) error {
+	data := payload(producerMs, size)
+	u.Begin()
+	if _, err := u.Write(data); err != nil {
+		return err
+	}
+	return u.End(Media{ProducerMs: producerMs, DurationMs: 1000, Digest: crc32.ChecksumIEEE(data)}, persisted)
+}
+
+// upload stores fragments that last a second each, and returns their acknowledgements.
+func (f *fixture) upload(fromMs int64, count, size int) (acked []Fragment) {
+	u := must(f.Upload(f.ctx, f.v))
+	for i := range int64(count) {
+		f.node.Must(send(u, fromMs+1000*i, size, func(a Fragment) { acked = append(acked, a) }))
+	}
+	f.node.Must(u.Close())
+	return acked
+}
+
+// visible returns all fragments, and checks their payloads.
+func (f *fixture) visible() []Fragment {
+	f.t.Helper()
+	all := must(f.List(f.ctx, f.v, Query{ToMs: math.MaxInt64, Limit: math.MaxInt}))
+	for _, a := range all {
+		var copied bytes.Buffer
+		must(io.Copy(&copied, must(f.Open(f.ctx, f.v, a))))
+		read := must(io.ReadAll(must(f.Open(f.ctx, f.v, a))))
+		f.equal("payload is intact", bytes.Equal(read, payload(a.ProducerMs, int(a.Size))) && bytes.Equal(read, copied.Bytes()), true)
+	}
+	return all
+}
+
+func (f *fixture) indexRows() int {
+	return len(must(f.node.KV.Scan(f.ctx, indexOf(f.v.ID), kv.Query{})).Items)
+}
+
+func (f *fixture) setRetention(hours int) error {
+	err := f.Update(f.ctx, f.v, f.v.Version, func(v *Stream) error {
+		v.RetentionHours = hours
+		return nil
+	})
+	f.v = must(f.current(f.ctx, f.v))
+	return err
+}
+
+func (f *fixture) setCap(c caps.Cap) {
+	must(f.node.Broker.Caps().SetStream(f.ctx, "111122223333/eu-west-1/video:"+f.v.Name, func(old *caps.Cap) { *old = c }))
+	time.Sleep(3 * time.Second)
+}
+
+func TestSettings(t *testing.T) {
+	simulate(t, 1, func(f *fixture) {
+		old := f.v.Version
+		f.node.Must(f.setRetention(MaxRetentionHours))
+		info := must(f.node.Broker.Lookup(f.hidden(f.v).Name))
+		f.equal("hidden stream", []any{info.RetentionHours, info.KeyID}, []any{MaxRetentionHours, keyring.DefaultAlias})
+		f.equal("too long", stream.CodeOf(f.setRetention(MaxRetentionHours+1)), stream.CodeInvalidArgument)
+		f.equal("old version", f.Delete(f.ctx, f.v, old), ErrVersion)
+
+		long := Stream{Realm: f.v.Realm, Name: strings.Repeat("n", 256), KeyID: "alias/missing"}
+		_, err := f.Create(f.ctx, long)
+		f.equal("unknown key", stream.CodeOf(err), stream.CodeKeyNotFound)
+		long.KeyID = ""
+		f.v = must(f.Create(f.ctx, long))
+		f.setCap(caps.Cap{Bytes: 1 << 20})
+		f.equal("hidden streams", len(f.node.Broker.Caps().VideoStores()), 2)
+	})
+}
+
+func TestDeletionEndsUploadsAndFollowers(t *testing.T) {
+	simulate(t, 1, func(f *fixture) {
+		last := f.upload(0, 200, 10)[199]
+		u, followed := must(f.Upload(f.ctx, f.v)), make(chan error)
+		go func() {
+			_, err := f.Follow(f.ctx, f.v, last.Number)
+			followed <- err
+		}()
+		synctest.Wait()
+		f.node.Must(f.Delete(f.ctx, f.v, ""))
+		successor := must(f.Create(f.ctx, *f.v))
+		f.node.Must(send(u, 1e6, 10, nil))
+		closed := u.Close()
+		_, late := f.Upload(f.ctx, f.v)
+		f.equal("errors", []error{<-followed, closed, late}, []error{ErrDeleted, ErrDeleted, ErrDeleted})
+		f.equal("rows", f.indexRows(), 0)
+
+		f.v = successor
+		f.equal("successor", f.upload(0, 1, 10), f.visible())
+		f.node.Must(f.Streams.Delete(f.ctx, f.v.Realm, f.v.Name)) // as if the node had crashed then
+		f.node.Must(f.sweep(f.ctx))
+		f.equal("left over", f.indexRows()+len(f.node.Broker.Caps().VideoStores()), 0)
+	})
+}
+
+func TestExpiryHidesWholeFragmentsForGood(t *testing.T) {
+	simulate(t, 0, func(f *fixture) {
+		old := f.upload(0, 200, 10)
+		u := must(f.Upload(f.ctx, f.v))
+		u.Begin()
+		must(u.Write(payload(200_000, 3*recordBytes)))
+		time.Sleep(2 * time.Second)
+		f.node.Must(errors.Join(u.End(Media{ProducerMs: 200_000}, func(Fragment) {}), u.Close()))
+		kept := f.upload(201_000, 2, 10)
+		f.equal("buffered", len(f.visible()), 203)
+		time.Sleep(liveBuffer - time.Second)
+		f.equal("visible", f.visible(), kept)
+		f.node.Must(f.sweep(f.ctx))
+		_, err := f.Open(f.ctx, f.v, old[0])
+		f.equal("expired records", err, ErrGone)
+		f.equal("rows", f.indexRows(), 2)
+		f.equal("spans", must(f.Spans(f.ctx, f.v, ProducerTime, 0, math.MaxInt64, 9)), []Span{{201_000, 203_000}})
+		f.equal("latest", must(f.Latest(f.ctx, f.v, 9)), kept)
+
+		time.Sleep(2 * time.Second) // no sweep sees these expire
+		f.node.Must(f.setRetention(48))
+		f.equal("after a raise", len(f.visible()), 0)
+	})
+}
+
+func TestCaps(t *testing.T) {
+	simulate(t, 24, func(f *fixture) {
+		u := must(f.Upload(f.ctx, f.v))
+		for i := range int64(5) { // slowly, so that the cap cuts through a fragment
+			u.Begin()
+			for data := payload(i, 400_000); len(data) > 0; data = data[50_000:] {
+				must(u.Write(data[:50_000]))
+				time.Sleep(100 * time.Millisecond)
+			}
+			f.node.Must(u.End(Media{ProducerMs: i}, func(Fragment) {}))
+		}
+		f.node.Must(u.Close())
+		size := f.node.Broker.Caps().LedSizes(f.ctx)[0]
+		f.equal("size", []any{size.Stream, size.Bytes / 100_000}, "[111122223333/eu-west-1/video:front.door 20]")
+
+		f.setCap(caps.Cap{Bytes: 1 << 20})
+		u = must(f.Upload(f.ctx, f.v))
+		f.equal("write at the cap", stream.CodeOf(send(u, 9, 4<<20, nil)), stream.CodeThroughputExceeded)
+		f.equal("close at the cap", stream.CodeOf(u.Close()), stream.CodeThroughputExceeded)
+
+		all := f.visible()
+		f.setCap(caps.Cap{Bytes: 1 << 20, Expire: true})
+		f.equal("capped", f.visible(), all[3:])
+		f.setCap(caps.Cap{})
+		f.equal("without the cap", f.visible(), all[3:])
+	})
+}
