@@ -48,7 +48,7 @@ func (c core) Register(r *service.Registry) error {
 	}
 	grpcapi.RegisterBackups(s, n.broker)
 	grpcapi.RegisterGroups(s, n.broker)
-	grpcapi.RegisterRegions(s, n.broker.FindName, n.guard(), home)
+	grpcapi.RegisterRegions(addressRegistrar{s, n.cfg.Broker.Advertised}, n.broker.FindName, n.guard(), home)
 	balanceapi.Register(r, n.broker)
 	capsapi.Register(r, n.broker, home)
 	compressionapi.Register(r, n.broker, home)

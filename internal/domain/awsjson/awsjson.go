@@ -4,13 +4,16 @@ package awsjson
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -29,7 +32,12 @@ var (
 	Glue     = API{"glue", "AWSGlue", "application/x-amz-json-1.1"}
 	Logs     = API{"logs", "Logs_20140328", "application/x-amz-json-1.1"}
 	S3       = API{signingName: "s3"} // only for Client.Put
+	Video    = API{signingName: "kinesisvideo", contentType: "application/json"}
 )
+
+// AddressHeader is the gRPC header in which GetRegions returns two values: the node's advertised gRPC address,
+// and that of its AWS API.
+const AddressHeader = "runnel-addresses"
 
 // The limits of Client.Do.
 const (
@@ -95,8 +103,23 @@ func (c *Client) post(ctx context.Context, operation string, body []byte) (*http
 		return nil, stream.Wrap(stream.CodeInvalidArgument, err, "the endpoint is not a URL")
 	}
 	request.Header.Set("Content-Type", c.API.contentType)
-	request.Header.Set("X-Amz-Target", c.API.target+"."+operation)
+	if c.API == Video {
+		request.URL.Path = "/" + strings.ToLower(operation[:1]) + operation[1:]
+	} else {
+		request.Header.Set("X-Amz-Target", c.API.target+"."+operation)
+	}
 	return c.signAndSend(ctx, operation, request, body)
+}
+
+// PutMedia starts a video upload. It returns as soon as the response begins, and goes on sending media.
+func (c *Client) PutMedia(ctx context.Context, header http.Header, media io.Reader) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.Endpoint+"/putMedia", media)
+	if err != nil {
+		return nil, stream.Wrap(stream.CodeInvalidArgument, err, "the endpoint is not a URL")
+	}
+	request.Header, request.Close = header, true
+	request.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
+	return c.signAndSend(ctx, "PutMedia", request, nil)
 }
 
 // Put calls S3's CreateBucket or PutObject. path is "/BUCKET" or "/BUCKET/KEY", and must need no escaping.
@@ -121,7 +144,7 @@ func (c *Client) signAndSend(ctx context.Context, operation string, request *htt
 	}
 	key, err := c.Credentials.Retrieve(ctx)
 	if err == nil {
-		digest := fmt.Sprintf("%x", sha256.Sum256(body))
+		digest := cmp.Or(request.Header.Get("X-Amz-Content-Sha256"), fmt.Sprintf("%x", sha256.Sum256(body)))
 		err = v4.NewSigner().SignHTTP(ctx, key, request, digest, c.API.signingName, c.Region, time.Now())
 	}
 	if err != nil {

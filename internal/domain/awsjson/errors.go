@@ -26,7 +26,8 @@ func Is(err error, types ...string) bool {
 
 // Throttled reports whether the endpoint rejected a call for its rate.
 func Throttled(err error) bool {
-	return Is(err, "ProvisionedThroughputExceeded", "LimitExceeded", "RequestLimitExceeded", "Throttling", "KMSThrottling")
+	return Is(err, "ProvisionedThroughputExceeded", "LimitExceeded", "RequestLimitExceeded", "Throttling", "KMSThrottling",
+		"ClientLimitExceeded", "ConnectionLimitExceeded")
 }
 
 // Rejected reports whether the endpoint returned an error other than throttling or a fault of its own.

@@ -115,7 +115,7 @@ func (f *follower) printLog(ctx context.Context, w io.Writer, suffix string, tok
 			Events           []struct{ Message string }
 			NextForwardToken string
 		}
-		err := f.call(ctx, awsjson.Logs, "GetLogEvents", input, &page)
+		err := f.Call(ctx, awsjson.Logs, "GetLogEvents", input, &page)
 		if awsjson.Is(err, "ResourceNotFound") { // the first line creates the log stream
 			return nil
 		} else if err != nil || page.NextForwardToken == *token {

@@ -59,7 +59,7 @@ type listing struct {
 func (s *session) listAll(ctx context.Context, operation string, input object) (all listing, err error) {
 	for {
 		var page listing
-		err = s.call(ctx, awsjson.Glue, operation, input, &page)
+		err = s.Call(ctx, awsjson.Glue, operation, input, &page)
 		all.Jobs, all.JobRuns = append(all.Jobs, page.Jobs...), append(all.JobRuns, page.JobRuns...)
 		if input["NextToken"] = page.NextToken; err != nil || page.NextToken == "" {
 			return all, err
@@ -161,7 +161,7 @@ func newStop(std cli.Stdio) *cobra.Command {
 
 func (s *session) getRun(ctx context.Context, name, id string) (jobRun, error) {
 	var output struct{ JobRun jobRun }
-	err := s.call(ctx, awsjson.Glue, "GetJobRun", object{"JobName": name, "RunId": id}, &output)
+	err := s.Call(ctx, awsjson.Glue, "GetJobRun", object{"JobName": name, "RunId": id}, &output)
 	return output.JobRun, err
 }
 
@@ -170,7 +170,7 @@ func (s *session) stop(ctx context.Context, run *jobRun) error {
 	var output struct {
 		Errors []struct{ ErrorDetail struct{ ErrorMessage string } }
 	}
-	err := s.call(ctx, awsjson.Glue, "BatchStopJobRun", object{"JobName": run.JobName, "JobRunIds": []string{run.ID}}, &output)
+	err := s.Call(ctx, awsjson.Glue, "BatchStopJobRun", object{"JobName": run.JobName, "JobRunIds": []string{run.ID}}, &output)
 	if err != nil || len(output.Errors) == 0 {
 		return err
 	}

@@ -77,7 +77,7 @@ func (r *runner) run(ctx context.Context, args []string) error {
 	// An interrupt must not lose the ID of a run that has started.
 	uninterrupted := context.WithoutCancel(ctx)
 	var started struct{ JobRunID string }
-	if err := r.client(awsjson.Glue).Do(uninterrupted, "StartJobRun", object{"JobName": r.name, "Arguments": r.arguments}, &started); err != nil {
+	if err := r.Client(awsjson.Glue).Do(uninterrupted, "StartJobRun", object{"JobName": r.name, "Arguments": r.arguments}, &started); err != nil {
 		return err
 	}
 	if r.detach {
@@ -99,9 +99,9 @@ func (r *runner) run(ctx context.Context, args []string) error {
 
 // define uploads the script, and creates or replaces the job.
 func (r *runner) define(ctx context.Context, stem string) error {
-	bucket := "runnel-jobs-" + r.account // all accounts share the names of buckets
+	bucket := "runnel-jobs-" + r.Account // all accounts share the names of buckets
 	var existing struct{ Job *job }
-	err := r.call(ctx, awsjson.Glue, "GetJob", object{"JobName": r.name}, &existing)
+	err := r.Call(ctx, awsjson.Glue, "GetJob", object{"JobName": r.name}, &existing)
 	switch {
 	case err != nil && !awsjson.Is(err, "EntityNotFound"):
 		return err
@@ -119,17 +119,17 @@ func (r *runner) define(ctx context.Context, stem string) error {
 	r.arguments["--scriptLocation"] = cmp.Or(r.arguments["--scriptLocation"], location)
 	definition := r.definition(location)
 	if existing.Job != nil {
-		return r.call(ctx, awsjson.Glue, "UpdateJob", object{"JobName": r.name, "JobUpdate": definition}, nil)
+		return r.Call(ctx, awsjson.Glue, "UpdateJob", object{"JobName": r.name, "JobUpdate": definition}, nil)
 	}
 	definition["Name"] = r.name
-	return r.client(awsjson.Glue).Do(ctx, "CreateJob", definition, nil)
+	return r.Client(awsjson.Glue).Do(ctx, "CreateJob", definition, nil)
 }
 
 // upload gives each version of a script its own key, so that an earlier run's retry still finds the version that it pinned.
 func (r *runner) upload(ctx context.Context, bucket, stem string) (location string, err error) {
 	// The managed policy AWSGlueServiceRole allows reading folders named aws-glue-*.
 	path := fmt.Sprintf("/%s/aws-glue-scripts/%.8x/%s.py", bucket, sha256.Sum256(r.script), regexp.MustCompile(`[^\w-]`).ReplaceAllString(stem, "_"))
-	s3 := r.client(awsjson.S3)
+	s3 := r.Client(awsjson.S3)
 	if err = s3.Put(ctx, "PutObject", path, r.script); awsjson.Is(err, "NoSuchBucket") {
 		if err = s3.Put(ctx, "CreateBucket", "/"+bucket, nil); err == nil || awsjson.Is(err, "BucketAlreadyOwnedByYou") {
 			err = s3.Put(ctx, "PutObject", path, r.script)
@@ -145,7 +145,7 @@ func (r *runner) definition(location string) object {
 	}
 	d := object{"Command": object{"Name": cmp.Or(r.kind, detected), "ScriptLocation": location}, "Role": r.role, "MaxRetries": r.retries}
 	if !strings.HasPrefix(r.role, "arn:") {
-		d["Role"] = "arn:aws:iam::" + r.account + ":role/" + r.role
+		d["Role"] = "arn:aws:iam::" + r.Account + ":role/" + r.role
 	}
 	if r.timeout > 0 {
 		d["Timeout"] = int((r.timeout + time.Minute - 1) / time.Minute)
