@@ -28,6 +28,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/streamcmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/tablecmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/top"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/videocmd"
 	"github.com/runnel-io/runnel/internal/domain/config"
 )
 
@@ -64,7 +65,7 @@ file.`,
 		queuecmd.New(std), deliverycmd.New(std), schemacmd.New(std), tablecmd.New(std), bucketcmd.New(std),
 		sqlcmd.SQL(std), sqlcmd.App(std), querycmd.Query(std), querycmd.Chart(std), functioncmd.New(std), jobcmd.New(std),
 		keycmd.New(std), clustercmd.New(std), backupcmd.New(std, buildVersion()), top.Command(std), benchcmd.New(std),
-		mirrorcmd.New(std), stackcmd.New(std), envcmd.New(std), newVersion(std), newMan(),
+		videocmd.New(std), mirrorcmd.New(std), stackcmd.New(std), envcmd.New(std), newVersion(std), newMan(),
 	)
 	checkArgs(root)
 	addVersionFlag(root)

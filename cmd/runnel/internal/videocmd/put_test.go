@@ -1,0 +1,195 @@
+package videocmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/credentials"
+
+	"github.com/runnel-io/runnel/internal/domain/awsjson"
+	"github.com/runnel-io/runnel/internal/lib/matroska"
+	mk "github.com/runnel-io/runnel/internal/testkit/mkvtest"
+)
+
+var start = time.Unix(1_700_000_000, 0)
+
+// clusters returns one cluster for each word. K40 is a key frame at 40 ms, p40 another picture, and a40 sound.
+func clusters(words string) (media []byte) {
+	for word := range strings.FieldsSeq(words) {
+		ms, _ := time.ParseDuration(word[1:] + "ms")
+		media = append(media, mk.Cluster(ms.Milliseconds(), mk.Block(2-strings.Count(word, "a"), 0, word[0] != 'p', []byte(word[:1])))...)
+	}
+	return media
+}
+
+// fakeNodes serves PutMedia. Each request meets the next fault at its second fragment.
+type fakeNodes struct {
+	mu     sync.Mutex
+	faults []string
+	acked  []string // fragments, in the notation of clusters
+	moves  int
+}
+
+func (n *fakeNodes) NextNode() { n.moves++ }
+
+func (n *fakeNodes) Client(api awsjson.API) *awsjson.Client {
+	return &awsjson.Client{API: api, Endpoint: "http://node.invalid", HTTP: &http.Client{Transport: n}, Credentials: credentials.NewStaticCredentialsProvider("a", "b", "")}
+}
+
+func (n *fakeNodes) RoundTrip(r *http.Request) (*http.Response, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	var fault string
+	if len(n.faults) > 0 {
+		if fault = n.faults[0]; fault == "down" {
+			return nil, errors.New("down")
+		}
+		n.faults = n.faults[1:]
+	}
+	body, w := io.Pipe()
+	go n.serve(w, r.Body, fault)
+	return &http.Response{StatusCode: http.StatusOK, Body: body}, nil
+}
+
+func (n *fakeNodes) serve(w io.WriteCloser, body io.ReadCloser, fault string) {
+	defer w.Close()
+	r, idle := matroska.NewReader(body), time.AfterFunc(30*time.Second, func() { body.Close() })
+	defer idle.Stop()
+	for i, last := 0, time.Duration(-1); ; i++ {
+		c, err := r.NextCluster()
+		switch {
+		case err != nil:
+			return
+		case fault == "mute" || i == 1 && fault == "freeze":
+			_, _ = io.Copy(io.Discard, body)
+			return
+		case i == 1 && fault != "" || c.Time <= last:
+			fmt.Fprintf(w, `{"EventType":"ERROR"%s}`, fault)
+			return
+		}
+		var blocks bytes.Buffer
+		var words []string
+		for b, err := r.NextBlock(&blocks); err == nil; b, err = r.NextBlock(&blocks) {
+			words = append(words, fmt.Sprintf("%c%d", blocks.Bytes()[blocks.Len()-1], b.Time.Milliseconds()-start.UnixMilli()))
+		}
+		n.mu.Lock()
+		n.acked, last = append(n.acked, strings.Join(words, " ")), c.Time
+		n.mu.Unlock()
+		fmt.Fprintf(w, `{"EventType":"PERSISTED","FragmentTimecode":%d}`, c.Time.Milliseconds())
+	}
+}
+
+func (n *fakeNodes) upload(ctx context.Context, in io.Reader) error {
+	out := &sender{nodes: n, stream: streamInfo{DataRetentionInHours: 1}, timeout: time.Minute, observe: func(time.Time, error) {}}
+	return upload(ctx, io.MultiReader(bytes.NewReader(mk.Header(mk.AAC, mk.H264)), in), start, out)
+}
+
+func (n *fakeNodes) expect(t *testing.T, want string) {
+	t.Helper()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if got := strings.Join(n.acked, " | "); got != want {
+		t.Errorf("stored %q, want %q", got, want)
+	}
+}
+
+func TestCuts(t *testing.T) {
+	for name, want := range map[string]string{
+		"sound overlaps":      "a0 K20 p100 p60 a1030 | K1020 a1010",
+		"only key frames":     "K0 K200 K400 | K600 K800",
+		"open GOP":            "K0 p880 | K1000 p920 p960",
+		"rare key frames":     "K0 p10000 | p20000 | K20040",
+		"B-frames stay whole": "K0 p80 p40 | p18990 a19010 p18950",
+		"sound goes on alone": "K0 a10000 | a20000 a30000 | a40000",
+		"time jumps":          "K0 p40 | p3600000",
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := &fakeNodes{}
+				if err := n.upload(t.Context(), bytes.NewReader(clusters(strings.ReplaceAll(want, "|", "")))); err != nil {
+					t.Error(err)
+				}
+				n.expect(t, want)
+			})
+		})
+	}
+}
+
+func TestFaults(t *testing.T) {
+	const all, superseded = "K0 | K1000 | K2000 | K3000", `,"ErrorId":4003,"ErrorCode":"UPLOAD_SUPERSEDED"`
+	for name, c := range map[string]struct {
+		faults      []string
+		more        []byte
+		stored, err string
+		moves       int
+	}{
+		"failover":       {[]string{"broken", "freeze", `,"ErrorId":5001`}, nil, all, "<nil>", 3},
+		"newer upload":   {[]string{"freeze", superseded}, nil, "K0 | K1000", "newer upload", 1},
+		"own orphan":     {[]string{"mute", superseded, superseded}, nil, "K0 | K1000", "newer upload", 1},
+		"rejected":       {[]string{`,"ErrorId":4008,"ErrorCode":"STREAM_NOT_ACTIVE"`}, nil, "K0", "STREAM_NOT_ACTIVE", 0},
+		"truncated":      {nil, clusters("p3040")[:35], all, "truncated", 0},
+		"time goes back": {nil, clusters("K0"), all, "goes back by 3s", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := &fakeNodes{faults: c.faults}
+				err := n.upload(t.Context(), bytes.NewReader(slices.Concat(clusters("K0 K1000 K2000 K3000"), c.more)))
+				if !strings.Contains(fmt.Sprint(err), c.err) || n.moves != c.moves {
+					t.Errorf("%v after %d changes of node", err, n.moves)
+				}
+				n.expect(t, c.stored)
+			})
+		})
+	}
+}
+
+func TestPauseAndInterrupt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, interrupt := context.WithCancel(t.Context())
+		in, camera := io.Pipe()
+		defer in.Close()
+		n := &fakeNodes{}
+		go func() {
+			_, _ = camera.Write(clusters("K0 p80 p40 p160"))
+			time.Sleep(10 * time.Minute)
+			n.expect(t, "K0 p80 p40")
+			interrupt()
+			_, _ = camera.Write(clusters("p120 K600000"))
+		}()
+		if err := n.upload(ctx, in); !errors.Is(err, context.Canceled) || n.moves != 0 {
+			t.Errorf("%v after %d changes of node", err, n.moves)
+		}
+		n.expect(t, "K0 p80 p40 | p160 p120 | K600000")
+	})
+}
+
+func TestOutageBoundsMemoryAndTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in, camera := io.Pipe()
+		var megabytes int64
+		go func() {
+			for frame := mk.Block(2, 0, true, make([]byte, 1<<20)); ; megabytes++ {
+				_, _ = camera.Write(mk.OpenCluster(1000 * megabytes))
+				if _, err := camera.Write(frame); err != nil {
+					return
+				}
+			}
+		}()
+		err := (&fakeNodes{faults: []string{"down"}}).upload(t.Context(), in)
+		in.Close()
+		synctest.Wait()
+		if !strings.Contains(fmt.Sprint(err), "gave up after 1m") || megabytes > maxQueueBytes>>20+2 {
+			t.Errorf("%v after reading %d MiB", err, megabytes)
+		}
+	})
+}
