@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster/internal/freshness"
 	"github.com/runnel-io/runnel/cluster/internal/tasks"
 	"github.com/runnel-io/runnel/internal/domain/health"
 	"github.com/runnel-io/runnel/internal/domain/supervise"
@@ -84,7 +85,7 @@ type Cluster struct {
 	metaReplica metadataReplica
 	rebuilding  atomic.Bool // see rebuildingKey
 	metaTenure  tenureTracker
-	metaAge     metadataAge
+	metaAge     freshness.Tracker
 	indexRounds indexRounds
 	clock       monotonicClock
 
@@ -174,7 +175,7 @@ func (c *Cluster) Open(ctx context.Context) error {
 	if !c.Standalone() {
 		c.Go(func() { c.hostingLoop(c.ctx) })
 		c.Go(func() { c.announce(c.ctx) })
-		c.Go(func() { refreshLoop(c.ctx, c.ReadBarrier) })
+		c.Go(func() { freshness.RefreshLoop(c.ctx, c.ReadBarrier) })
 	}
 	return nil
 }

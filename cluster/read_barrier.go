@@ -42,7 +42,7 @@ func (c *Cluster) ReadBarrier(ctx context.Context) error {
 		if round.err == nil {
 			err := c.WaitApplied(limited, round.index)
 			if err == nil {
-				c.metaAge.confirm(asked)
+				c.metaAge.Confirm(asked)
 			}
 			return err
 		}
@@ -136,4 +136,12 @@ func (c *Cluster) WaitApplied(ctx context.Context, index uint64) error {
 		}
 	}
 	return nil
+}
+
+// MetadataAge returns an upper bound on how stale this node's metadata is.
+func (c *Cluster) MetadataAge() time.Duration {
+	if c.Standalone() {
+		return 0
+	}
+	return c.metaAge.Age(c.cfg.Elapsed())
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -98,7 +97,7 @@ func splits(s Stream) []Split {
 		return 0
 	}
 	order := slices.DeleteFunc(slices.Clone(s.Shards), func(sh Shard) bool { return sh.Fixed })
-	sorting.Stable(order, func(a, b Shard) int {
+	slices.SortStableFunc(order, func(a, b Shard) int {
 		return cmp.Or(cmp.Compare(heat(b), heat(a)), cmp.Compare(width(b), width(a)))
 	})
 	missing := s.needed(2) - len(s.Shards)
@@ -134,7 +133,7 @@ func merges(s Stream) []Merge {
 			pairs = append(pairs, i)
 		}
 	}
-	sorting.Stable(pairs, func(i, j int) int {
+	slices.SortStableFunc(pairs, func(i, j int) int {
 		return cmp.Compare(width(s.Shards[i])+width(s.Shards[i+1]), width(s.Shards[j])+width(s.Shards[j+1]))
 	})
 	most := min(spareShards, max(1, len(s.Shards)/4), atOnce)

@@ -1,4 +1,5 @@
-package cluster
+// Package freshness tracks how stale a node's metadata can be.
+package freshness
 
 import (
 	"context"
@@ -16,15 +17,15 @@ const (
 	refreshRetry = time.Second
 )
 
-// metadataAge tracks when this node's metadata was last confirmed to be up to date. Heartbeats from
+// Tracker tracks when this node's metadata was last confirmed to be up to date. Heartbeats from
 // the leader do not prove that, because the replica may be stalled or lagging. The zero value was
 // never confirmed.
-type metadataAge struct {
+type Tracker struct {
 	confirmedAt atomic.Int64 // monotonic time plus one; 0 means never
 }
 
-// confirm records that this node has applied everything that the leader had at the given time.
-func (k *metadataAge) confirm(at time.Duration) {
+// Confirm records that this node has applied everything that the leader had at the given time.
+func (k *Tracker) Confirm(at time.Duration) {
 	for {
 		was := k.confirmedAt.Load()
 		if int64(at)+1 <= was || k.confirmedAt.CompareAndSwap(was, int64(at)+1) {
@@ -33,7 +34,8 @@ func (k *metadataAge) confirm(at time.Duration) {
 	}
 }
 
-func (k *metadataAge) age(now time.Duration) time.Duration {
+// Age returns the time since the last confirmation.
+func (k *Tracker) Age(now time.Duration) time.Duration {
 	as := k.confirmedAt.Load()
 	if as == 0 {
 		return math.MaxInt64
@@ -41,8 +43,8 @@ func (k *metadataAge) age(now time.Duration) time.Duration {
 	return now - time.Duration(as-1)
 }
 
-// refreshLoop runs a read barrier periodically until ctx ends. The barrier records the confirmation.
-func refreshLoop(ctx context.Context, freshen func(context.Context) error) {
+// RefreshLoop runs a read barrier periodically until ctx ends. The barrier records the confirmation.
+func RefreshLoop(ctx context.Context, freshen func(context.Context) error) {
 	for {
 		next := refreshInterval
 		if freshen(ctx) != nil {
@@ -52,12 +54,4 @@ func refreshLoop(ctx context.Context, freshen func(context.Context) error) {
 			return
 		}
 	}
-}
-
-// MetadataAge returns an upper bound on how stale this node's metadata is.
-func (c *Cluster) MetadataAge() time.Duration {
-	if c.Standalone() {
-		return 0
-	}
-	return c.metaAge.age(c.cfg.Elapsed())
 }

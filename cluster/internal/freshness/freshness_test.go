@@ -1,4 +1,4 @@
-package cluster
+package freshness
 
 import (
 	"context"
@@ -15,20 +15,20 @@ func TestKnowledgeAges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		begun := time.Now()
-		var known metadataAge
-		age := func() time.Duration { return known.age(time.Since(begun)) }
+		var known Tracker
+		age := func() time.Duration { return known.Age(time.Since(begun)) }
 		if age() != math.MaxInt64 {
 			t.Errorf("what was never learnt is %v old", age())
 		}
 		var cut atomic.Bool
 		cut.Store(true)
-		go refreshLoop(ctx, func(context.Context) error {
+		go RefreshLoop(ctx, func(context.Context) error {
 			asked := time.Since(begun)
 			time.Sleep(time.Millisecond)
 			if cut.Load() {
 				return errors.New("no answer")
 			}
-			known.confirm(asked)
+			known.Confirm(asked)
 			return nil
 		})
 		time.Sleep(time.Minute)
@@ -48,7 +48,7 @@ func TestKnowledgeAges(t *testing.T) {
 			t.Errorf("after an hour without answers it is %v old", age())
 		}
 		old := age()
-		known.confirm(time.Second) // an answer that was under way for long
+		known.Confirm(time.Second) // an answer that was under way for long
 		if age() != old {
 			t.Errorf("an old answer makes it %v old instead of %v", age(), old)
 		}
