@@ -4,7 +4,7 @@ import base64
 import hashlib
 import json
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -24,26 +24,41 @@ class _Folder(NamedTuple):
     settled: Sequence[str] = ()  # digests of the objects between floor and next_floor
     recent: Sequence[str] = ()  # digests of later objects
     newest: float = -1  # the latest modification time of those
+    checksum: int | None = None  # of the objects up to floor; None if the folder has no plain file
 
     def compacted(self, idle_before: float) -> "_Folder":
         """Replaces the settled digests with a floor, and the recent ones too if runs no longer list the folder."""
         if self.recent and self.newest < idle_before:
-            return _Folder(self.newest, self.below + len(self.settled) + len(self.recent))
-        return self._replace(floor=max(self.floor, self.next_floor), next_floor=-1, below=self.below + len(self.settled), settled=())
+            return _Folder(below=self.below, checksum=self.checksum).raised(self.newest, [*self.settled, *self.recent])
+        return self.raised(max(self.floor, self.next_floor), self.settled)
+
+    def raised(self, floor: float, digests: Sequence[str]) -> "_Folder":
+        """Moves the floor over the objects with these digests."""
+        checksum = None if self.checksum is None else _checksum(digests, self.checksum)
+        return self._replace(floor=floor, next_floor=-1, below=self.below + len(digests), settled=(), checksum=checksum)
 
 
 def _digest(*values: object) -> str:
     return hashlib.sha256(json.dumps(values).encode()).hexdigest()[:16]
 
 
+def _checksum(digests: Iterable[str], start: int = 0) -> int:
+    return sum((int(digest, 16) for digest in digests), start) % (1 << 32)
+
+
+def _is_plain_file(item: Object) -> bool:
+    """Reports whether an object was written straight into a bucket's directory, where it can have any modification time."""
+    return item.etag.endswith('-1"')
+
+
 def _identity(item: Object) -> str:
-    # The ETag of a file that another program wrote ends in -1, and changes when the bucket moves to another disk.
-    return _digest(item.url, item.size, "" if item.etag.endswith('-1"') else item.etag, item.modified)
+    # The ETag of a plain file changes when the bucket moves to another disk.
+    return _digest(item.url, item.size, "" if _is_plain_file(item) else item.etag, item.modified)
 
 
 class Bookmark:
-    def __init__(self, path: Path, paused: bool) -> None:
-        self._path, self._paused = path, paused
+    def __init__(self, path: Path, paused: bool, trust_times: bool = False) -> None:
+        self._path, self._paused, self._trust_times = path, paused, trust_times
         stored = json.loads(path.read_text())
         if stored and stored.get("version") != _VERSION:
             raise ValueError(f"the job's bookmark has the unknown version {stored.get('version')}: upgrade Runnel or reset the bookmark")
@@ -61,17 +76,21 @@ class Bookmark:
             return []
         old = self._committed.get(key, _Folder())
         above = {_identity(item): item for item in objects if item.modified > old.floor}
-        below = len(objects) - len(above)
-        if below > old.below:
+        below = [item for item in objects if item.modified <= old.floor]
+        if len(below) > old.below:
             raise ValueError(f"{url} has new objects with modification times before the job's bookmark: write them again or reset the bookmark")
+        checksum = _checksum(map(_identity, below)) if any(map(_is_plain_file, objects)) else None
+        if checksum != old.checksum and any(map(_is_plain_file, below)) and not self._trust_times:
+            raise ValueError(f"files in {url} from before the job's bookmark were deleted or replaced, so some may be unread. "
+                             "If no file arrives with an old modification time, pass --job-bookmark-trust-times true. Otherwise reset the bookmark")
         # Whole minutes compress better.
         next_floor = max(old.floor, (listed_at - _SETTLE_SECONDS) // 60 * 60)
         # A run can read a folder twice, with different exclusions.
         earlier = self._listed.get(key, _Folder())
         recent = {digest: item.modified for digest, item in above.items() if item.modified > next_floor}
         settled = (above.keys() - recent) | set(earlier.settled)
-        self._listed[key] = _Folder(old.floor, max(below, earlier.below), next_floor, sorted(settled),
-                                    sorted({*recent, *earlier.recent} - settled), max([earlier.newest, *recent.values()]))
+        self._listed[key] = _Folder(old.floor, max(len(below), earlier.below), next_floor, sorted(settled),
+                                    sorted({*recent, *earlier.recent} - settled), max([earlier.newest, *recent.values()]), checksum)
         seen = {*old.settled, *old.recent}
         return [item for digest, item in above.items() if digest not in seen]
 

@@ -25,7 +25,8 @@ class Job:
         elif option not in ("job-bookmark-enable", "job-bookmark-pause"):
             raise unsupported(f"--job-bookmark-option {option}")
         elif path := os.environ.get("RUNNEL_BOOKMARK_FILE"):
-            bookmarks.active = bookmarks.Bookmark(Path(path), paused=option == "job-bookmark-pause")
+            trust_times = arguments.get("job_bookmark_trust_times") == "true"
+            bookmarks.active = bookmarks.Bookmark(Path(path), paused=option == "job-bookmark-pause", trust_times=trust_times)
         else:
             raise RuntimeError("outside a job, bookmarks need RUNNEL_BOOKMARK_FILE to name a file that at first contains {}")
         self._initialized = True

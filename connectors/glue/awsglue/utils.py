@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 # Scripts read these without asking for them.
 _IMPLICIT = {"JOB_NAME", "JOB_ID", "JOB_RUN_ID", "WORKFLOW_NAME", "WORKFLOW_RUN_ID", "TempDir",
-             "job_bookmark_option", "job_bookmark_from", "job_bookmark_to"}
+             "job_bookmark_option", "job_bookmark_from", "job_bookmark_to", "job_bookmark_trust_times"}
 
 
 class GlueArgumentError(Exception):

@@ -7,9 +7,10 @@ import subprocess
 import sys
 
 import pytest
-from awsglue import text
+from awsglue import bookmarks, text
 from awsglue.bookmarks import Bookmark
 from awsglue.buckets import Object
+from awsglue.job import Job
 from awsglue.utils import GlueArgumentError, getResolvedOptions
 
 
@@ -90,3 +91,22 @@ def test_bookmark_survives_partial_listings_and_a_new_disk(tmp_path):
     bookmark.commit()
     assert run(path, {"f": []}, 20) == run(path, {"f": [a._replace(etag='"z-1"'), b]}, 30) == []
     assert len(run(path, {"f": [a, b._replace(etag='"z"')]}, 40)) == 1
+
+
+def test_bookmark_notices_a_backdated_file_in_place_of_a_deleted_one(tmp_path, monkeypatch):
+    path = tmp_path / "state"
+    path.write_text("{}")
+    folders = {str(i): [Object(f"{i}/{j}", 1, '"x-1"', j) for j in range(3)] for i in range(10_000)}
+    assert len(run(path, folders, 10_000)) == 30_000
+    assert run(path, folders, 11_000) == []
+    del folders["7"][0]
+    with pytest.raises(ValueError, match="deleted or replaced"):
+        run(path, {"7": [*folders["7"], Object("backdated", 1, '"x-1"', 1)]}, 12_000)
+
+    monkeypatch.setenv("RUNNEL_BOOKMARK_FILE", str(path))
+    monkeypatch.setattr(bookmarks, "active", None)
+    monkeypatch.setattr(sys, "argv", ["job.py", "--job-bookmark-option", "job-bookmark-enable", "--job-bookmark-trust-times", "true"])
+    Job(None).init("job")
+    assert bookmarks.active.unread("source", "7", folders["7"], 12_000) == []
+    bookmarks.active.commit()
+    assert run(path, folders, 13_000) == []
