@@ -2,6 +2,7 @@ package definition
 
 import (
 	"cmp"
+	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -66,6 +67,7 @@ type Database struct {
 var (
 	regionPattern = regexp.MustCompile(`^[a-z0-9-]{0,32}$`)
 	columnPattern = regexp.MustCompile(`^\s*([^\s,]+)\s+(\w+)(\([\d, ]+\))?\s*$`)
+	nullOption    = regexp.MustCompile(`(?i)\b(EMPTYAS)?NULL\b`)
 	// The login and TLS come from --warehouses. Other parameters could change the meaning of SQL, or hold a password.
 	jdbcParameters = regexp.MustCompile(`(?i)^((tcpKeepAlive|ssl|sslmode)=[\w-]+&?)*$`)
 )
@@ -85,10 +87,6 @@ func (s *scope) data() Data {
 			d.Separator, d.Columns = format.format()
 			d.Escape = d.Separator != "" || format.text("escapeChar") != ""
 		}
-		// COPY reads an empty field as empty text.
-		d.MarkNull = d.Separator != "" || slices.ContainsFunc(s.referrers("input", s.ID), func(id string) bool {
-			return s.objects[id].typeName == RedshiftCopyActivity && s.objects[id].fields["commandOptions"] == nil
-		})
 	case TableNode:
 		d.Table, d.Region = s.required("tableName"), s.text("region")
 		s.require(regionPattern.MatchString(d.Region), "region %.60q is not the name of a region", d.Region)
@@ -183,4 +181,26 @@ func (s *scope) database() Database {
 	}
 	s.require(false, "%s matches no warehouse of this account; start the nodes with --warehouses %.100s=postgres://USER:PASSWORD@HOST:PORT/DATABASE", key, name)
 	return Database{}
+}
+
+// loadedByCopy reports whether a RedshiftCopyActivity of the pipeline can load what is written to a location, through
+// any data node, and has no option about NULL. COPY reads an empty field as empty text, so NULL needs that mark.
+func (s *scope) loadedByCopy(written Data) bool {
+	for _, id := range slices.Sorted(maps.Keys(s.objects)) {
+		if s.objects[id].typeName != RedshiftCopyActivity {
+			continue
+		}
+		load := s.scope(id, s.runtime) // its problems are reported when it is evaluated itself
+		if nullOption.MatchString(strings.Join(load.list("commandOptions"), " ")) {
+			continue
+		}
+		for _, input := range load.follow("input", 1, 1) {
+			read := input.data()
+			prefix, path := read.Location.String(), written.Location.String()
+			if read.Location.Bucket == written.Location.Bucket && (strings.HasPrefix(path, prefix) || written.Folder && strings.HasPrefix(prefix, path)) {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -185,3 +185,26 @@ func FuzzValidate(f *testing.F) {
 		}
 	})
 }
+
+func TestNullIsMarkedForCopy(t *testing.T) {
+	const pipeline = `dump|type=CopyActivity|input=>rows|output=>csv
+csv|type=S3DataNode|directoryPath=s3://b/out/#{year(@scheduledStartTime)}
+copy|type=RedshiftCopyActivity|input=>other|output=>table|insertMode=APPEND|dependsOn=>dump
+other|type=S3DataNode|filePath=s3://b/out/2024
+table|type=RedshiftDataNode|tableName=t|database=>warehouse
+warehouse|type=RedshiftDatabase|clusterId=any
+`
+	for change, want := range map[string]bool{
+		"":                                   true,
+		"copy|input=>csv":                    true,
+		"copy|commandOptions=CSV":            true,
+		"other|filePath=s3://b/out/2024/one": true,
+		"other|filePath=s3://b/elsewhere":    false,
+		"copy|commandOptions=CSV NULL AS ''": false,
+	} {
+		_, g := mustResolve(t, pipeline+change)
+		if step, err := g.Step("dump", runtime); err != nil || step.Outputs[0].MarkNull != want {
+			t.Errorf("%q: got %+v, %v; want MarkNull %t", change, step.Outputs, err, want)
+		}
+	}
+}
