@@ -19,7 +19,7 @@ func (d *Node) addJobs(s *Settings) {
 		Default: fmt.Sprintf("%dGiB", appconfig.DefaultJobDiskBytes>>30), Parse: querySize(&j.DiskBytes, 16),
 	})
 	s.Add(Setting{
-		Name: "spark-home", Usage: "`DIR` of the Spark that runs batch jobs (default: $SPARK_HOME, the pyspark of --job-python, or that of spark-submit on PATH)",
+		Name: "spark-home", Usage: "`DIR` of the Spark that runs batch jobs (default: $SPARK_HOME, the pyspark of --job-python, or found from spark-submit on PATH)",
 		Parse: optional(&j.SparkHome),
 	})
 	s.Add(Setting{

@@ -49,7 +49,7 @@ whose script is in another bucket.`,
 	flags.Func("type", "`TYPE` of the job: glueetl for Spark, or pythonshell (default: detected)", config.OneOf(&r.kind, "glueetl", "pythonshell"))
 	flags.StringVar(&r.role, "role", "runnel-job", "`NAME` or ARN of the script's role; under --auth strict, the script has no rights unless the role exists")
 	flags.Func("retries", "`COUNT` of further attempts after a failure, up to 10 (default 0)", config.Int(&r.retries, 0, 10))
-	flags.Func("timeout", "`DURATION` after which the run is ended, rounded up to minutes (default: that of a Glue job)", config.Duration(&r.timeout, time.Minute, 7*24*time.Hour))
+	flags.Func("timeout", "`DURATION` after which the run is ended, rounded up to minutes (default: Glue's default timeout)", config.Duration(&r.timeout, time.Minute, 7*24*time.Hour))
 	flags.BoolVar(&r.detach, "detach", false, "print the run's ID and exit, instead of following the run")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
 		return &cli.Failure{Code: cli.ExitUsage, Err: err, Hint: `The script's own arguments go after "--". See "runnel job run --help".`}
