@@ -19,6 +19,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
+	"github.com/runnel-io/runnel/node/internal/access"
 )
 
 // signedBy is an SDK's client of a node. It does not try again.
@@ -124,7 +125,7 @@ func TestResourcePolicies(t *testing.T) {
 		defer cancel()
 		c.create(ctx, "orders", 1)
 		b := c.nodes[0].Broker()
-		known := access{b, c.nodes[0].home(), c.nodes[0].queues}
+		known := access.NewView(b, c.nodes[0].home(), c.nodes[0].queues)
 		arn := b.StreamARN("orders")
 		consumer, err := b.RegisterConsumer(ctx, "orders", "billing", nil)
 		if err != nil {

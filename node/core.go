@@ -7,7 +7,9 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/service/fanout"
 	"github.com/runnel-io/runnel/internal/service/formatgate"
+	"github.com/runnel-io/runnel/node/internal/access"
 	"github.com/runnel-io/runnel/node/internal/balanceapi"
 	"github.com/runnel-io/runnel/node/internal/capsapi"
 	"github.com/runnel-io/runnel/node/internal/compressionapi"
@@ -54,7 +56,8 @@ func (c core) Register(r *service.Registry) error {
 	compressionapi.Register(r, n.broker, home)
 	repairapi.Register(r, n.broker, home)
 	streamrestoreapi.Register(r, n.broker)
-	grpcapi.RegisterKeys(s, n.broker, grpcapi.KeysConfig{Home: home, AdmitPolicy: admitPolicy})
+	fanout.ServeMetadata(n.broker)
+	grpcapi.RegisterKeys(s, access.KeyStore{Broker: n.broker}, grpcapi.KeysConfig{Home: home, AdmitPolicy: admitPolicy})
 	n.registerDisks()
 	doctorapi.Register(r, n.serviceEnv, c.vitals)
 	return nil

@@ -19,6 +19,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/lib/origin"
+	"github.com/runnel-io/runnel/node/internal/access"
 	"github.com/runnel-io/runnel/node/internal/admission"
 	"github.com/runnel-io/runnel/node/internal/signout"
 	"github.com/runnel-io/runnel/node/observe"
@@ -104,7 +105,7 @@ func (n *Node) withConsole(s *servers, aws http.Handler) http.Handler {
 	}
 	after := append(grpcapi.Traced(n.cfg.Trace), admission.Streams(n.memory))
 	s.console = n.services.GRPCServer(n.grpcAccess(memory.ConsoleResponses), []grpc.ServerOption{grpc.WaitForHandlers(true)}, after)
-	sessions := signout.New(n.broker, auth.Config{Home: n.home(), Keys: access{n.broker, n.home(), n.queues}, Now: n.cfg.Broker.Now})
+	sessions := signout.New(n.broker, auth.Config{Home: n.home(), Keys: access.NewView(n.broker, n.home(), n.queues), Now: n.cfg.Broker.Now})
 	if n.cfg.Auth == auth.Strict {
 		s.running.Go(func() { sessions.Run(s.stopping, n.log) })
 	}

@@ -17,7 +17,6 @@ import weakref
 
 import boto3
 from botocore.config import Config
-from botocore.exceptions import ClientError
 
 NODES = (1, 2, 3)
 # The node that last served the AWS API on each port.
@@ -141,22 +140,6 @@ def connect(endpoint, service="kinesis", **config):
     return boto3.session.Session().client(
         service, endpoint_url=endpoint, region_name="us-east-1",
         aws_access_key_id="AKIAEXAMPLE", aws_secret_access_key="any", config=Config(**config))
-
-
-def known_everywhere(node, key):
-    """Returns a new access key once all nodes accept it. `runnel key create` does not wait for that."""
-    for endpoint in node.endpoints:
-        sts = boto3.client("sts", "us-east-1", endpoint_url=endpoint, aws_access_key_id=key["id"], aws_secret_access_key=key["secret"])
-        deadline = time.monotonic() + 5
-        while True:
-            try:
-                sts.get_caller_identity()
-                break
-            except ClientError:
-                if time.monotonic() > deadline:
-                    raise
-                time.sleep(0.02)
-    return key
 
 
 def free_ports(*names, hosts=("127.0.0.1",)):

@@ -13,7 +13,7 @@ from analytics import runnel
 from botocore.exceptions import ClientError
 from conftest import until
 from iceberg.server import postgres
-from nodes import Node, known_everywhere, redirect, running
+from nodes import Node, redirect, running
 from pipelines import Pipeline, on_demand, read, ref, wire
 from test_cli import CLI, started
 
@@ -42,7 +42,6 @@ class User:
         policy = pathlib.Path(node.directory, "policy")
         policy.write_text(allow(actions))
         self.node, self.key = node, json.loads(runnel("key", "create", "--policy", policy, "--output", "json", "--endpoint", node.grpc))
-        known_everywhere(node, self.key)
         self.pipelines, turns = self.client("datapipeline"), itertools.cycle(node.endpoints)
         self.pipelines.meta.events.register("before-sign", lambda request, **_: redirect(request, next(turns)))
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from conftest import until
-from nodes import known_everywhere, running
+from nodes import running
 from test_bucket_settings import REGION, World
 from test_buckets import new_key
 from test_cli import CLI, started
@@ -17,9 +17,7 @@ from test_cli import CLI, started
 @pytest.fixture(scope="module")
 def w():
     with running("--auth", "strict", "--function-uploads", "--nodes", "3") as node:
-        world = World(node)
-        known_everywhere(node, world.key)
-        yield world
+        yield World(node)
 
 
 def credentials(w):
@@ -84,8 +82,7 @@ def test_a_role_that_is_created_later_applies_to_the_next_run(w):
 
 
 def test_run_reports_the_result_without_access_to_logs(w):
-    limited = new_key(w.node, action=["s3:*", "glue:*", "runnel:UploadFunctionCode"])
-    key = script(w, "key.json", json.dumps(known_everywhere(w.node, limited)))
+    key = script(w, "key.json", json.dumps(new_key(w.node, action=["s3:*", "glue:*", "runnel:UploadFunctionCode"])))
     out, err = job(w, "run", script(w, "quiet.py", "print(1)"), "--key", key)
     assert (out, err.count("cannot show the run's output")) == ("", 1)
 

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/service/fanout"
 	"github.com/runnel-io/runnel/internal/service/mirrored"
@@ -27,25 +26,14 @@ type Standby struct {
 	applied map[stream.StreamID]applied
 }
 
-// callBarrier brings a node's metadata up to date. It is named for streams, because a node that runs no
-// mirrors may run queues.
-const callBarrier broker.ServiceCall[cluster.Empty, cluster.Empty] = "streams.read-barrier"
-
-// New returns a Standby and registers its peer call.
+// New returns a Standby.
 func New(env *service.Env) *Standby {
-	callBarrier.Handle(env.Broker, func(ctx context.Context, none cluster.Empty) (cluster.Empty, error) {
-		return none, env.Broker.Cluster().ReadBarrier(ctx)
-	})
 	return &Standby{env: env, groups: newGroups(env), applied: map[stream.StreamID]applied{}}
 }
 
 // announce makes the nodes that respond learn of a stream's new state.
 func (s *Standby) announce(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.QueryTimeout)
-	defer cancel()
-	fanout.Ask(ctx, fanout.Peers(s.env.Broker.Cluster()), func(node string) (cluster.Empty, error) {
-		return callBarrier.At(ctx, s.env.Broker, node, cluster.Empty{})
-	})
+	fanout.AwaitMetadata(ctx, s.env.Broker, cluster.QueryTimeout)
 }
 
 // kind returns nil for a kind that this version does not know.
