@@ -1,0 +1,73 @@
+package playback
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"net/http"
+	"slices"
+
+	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/internal/service/videosvc/internal/store"
+)
+
+// AWS's limits.
+const (
+	maxClipFragments = 200
+	maxClipBytes     = 100_000_000
+)
+
+// Clip serves GetClip to a caller who has been authorized.
+func (p *Player) Clip(ctx context.Context, w http.ResponseWriter, r *awsapi.Request, v *store.Stream) error {
+	wanted, err := readSelection(r.Inner("ClipFragmentSelector"), onDemand)
+	if err != nil {
+		return err
+	}
+	if v.RetentionHours == 0 {
+		return errNoRetention
+	}
+	fragments, err := p.list(ctx, v, wanted, 0, maxClipFragments)
+	if err != nil {
+		return err
+	}
+	var (
+		line     timeline
+		included []store.Fragment
+		segments []segment
+		size     int64
+	)
+	for _, f := range fragments {
+		if size += f.Size; size > maxClipBytes {
+			break
+		}
+		for _, s := range line.add(&session{Discontinuity: always}, f) {
+			included, segments = append(included, f), append(segments, s)
+		}
+	}
+	if len(segments) == 0 {
+		return errNoFragments
+	}
+	if slices.ContainsFunc(segments, func(s segment) bool { return s.Header != segments[0].Header }) {
+		return errCodecChanged
+	}
+	return p.withMovie(ctx, v, included, func(m *movie) error {
+		for i, s := range segments {
+			if err := m.scan(i, s.AtMs, s.StartsDecoding); err != nil {
+				return err
+			}
+		}
+		return respond(w, "video/mp4", m.writeMP4)
+	})
+}
+
+// respond streams a body. The server breaks the response off if write fails after it has begun.
+func respond(w http.ResponseWriter, contentType string, write func(io.Writer) error) error {
+	w.Header().Set("Content-Type", contentType)
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set("Cache-Control", "no-store")
+	out := bufio.NewWriterSize(w, 64<<10)
+	if err := guarded(func() error { return write(out) }); err != nil {
+		return err
+	}
+	return out.Flush()
+}
