@@ -20,6 +20,7 @@ import (
 	"github.com/runnel-io/runnel/internal/service/mirrorsvc"
 	"github.com/runnel-io/runnel/internal/service/paramsvc"
 	"github.com/runnel-io/runnel/internal/service/stacksvc"
+	"github.com/runnel-io/runnel/internal/service/videosvc"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/browsesvc"
 	"github.com/runnel-io/runnel/service/bucketsvc"
@@ -81,6 +82,7 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 		named(supervise.Identity, identitysvc.New()),
 		named(supervise.Browse, browsesvc.New(env)),
 		named(supervise.Traffic, trafficsvc.New(env, n.cfg.Broker.Quotas)),
+		named(supervise.Video, videosvc.New(env, n.recorder, n.cfg.Broker.Quotas)),
 		named(supervise.Jobs, batch),
 		named(supervise.Stacks, stacksvc.New(env, apps.Stacks)),
 		named(supervise.Mirrors, n.newMirrorService(env)),

@@ -204,7 +204,7 @@ func TestTargetPrecedesScope(t *testing.T) {
 				n.expect(r, 200, `"StreamNames":[]`)
 			}
 		}
-		n.expect(n.signed(n.request("GET", n.url+"/queues", ""), key, "mq", ""), 400, "serves athena, cloudformation, datapipeline, dynamodb, ecr, firehose, glue, iam, kinesis, kinesisanalytics, kms, lambda, logs, s3, sns, ssm, sts;")
+		n.expect(n.signed(n.request("GET", n.url+"/queues", ""), key, "mq", ""), 400, "serves athena, cloudformation, datapipeline, dynamodb, ecr, firehose, glue, iam, kinesis, kinesisanalytics, kinesisvideo, kms, lambda, logs, s3, sns, ssm, sts;")
 	})
 }
 

@@ -1,0 +1,151 @@
+package videosvc
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/broker/quota"
+	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/service/videosvc/internal/store"
+	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	// A node accepts one connection for every connectionBytes of a share's maximum, which covers its buffers.
+	connectionBytes      = 256 << 10
+	connectionsPerStream = 32
+
+	// A peer has stalled if it takes longer than stallTimeout to accept writeStep bytes.
+	stallTimeout = 2 * time.Second
+	writeStep    = 256 << 10
+
+	// waitTimeout limits how long a call without a deadline looks for its stream or its first fragment.
+	waitTimeout = 30 * time.Second
+
+	// AWS's rates, per second and connection.
+	putFragmentRate = 5
+	putByteRate     = 12.5e6
+	getByteRate     = 25e6
+	burstSeconds    = 10
+)
+
+var errStopping = stream.Errorf(stream.CodeUnavailable, "The node is shutting down. Connect again.")
+
+// connections bounds a node's uploads or its readers. It is safe for concurrent use.
+type connections struct {
+	noun     string
+	share    *memory.Share
+	stopping <-chan struct{}
+
+	open, sentBytes atomic.Int64
+
+	mu       sync.Mutex
+	byStream map[string]int
+}
+
+func newConnections(env *service.Env, use memory.Use, noun string) *connections {
+	return &connections{noun: noun, share: env.Memory.Share(use), stopping: env.Stopping, byStream: map[string]int{}}
+}
+
+func (c *connections) acquire(v *store.Stream) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if limit := c.share.Max() / connectionBytes; c.open.Load() >= limit || c.byStream[v.ID] >= connectionsPerStream {
+		return &awsapi.Error{Code: "ConnectionLimitExceededException", Message: fmt.Sprintf(
+			"This node allows %d %s, and %d per stream. Close some, or use another node.", limit, c.noun, connectionsPerStream)}
+	}
+	c.open.Add(1)
+	c.byStream[v.ID]++
+	return nil
+}
+
+func (c *connections) release(v *store.Stream) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.open.Add(-1)
+	if c.byStream[v.ID]--; c.byStream[v.ID] == 0 {
+		delete(c.byStream, v.ID)
+	}
+}
+
+// watch calls serve with a context that ends at shutdown. It disconnects a stalled peer when others need memory.
+func (c *connections) watch(ctx context.Context, w http.ResponseWriter, serve func(context.Context, http.ResponseWriter) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	watched := &watchedWriter{ResponseWriter: w, sentBytes: &c.sentBytes}
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel(nil)
+	watcher.Go(supervise.Func(ctx, func() {
+		for before := int64(0); ctx.Err() == nil; before = watched.steps.Load() {
+			select {
+			case <-ctx.Done():
+			case <-c.stopping:
+				cancel(errStopping)
+			case <-time.After(stallTimeout):
+				if before%2 == 1 && watched.steps.Load() == before && c.share.Excess() > 0 {
+					_ = http.NewResponseController(w).SetWriteDeadline(time.Now()) // fails only without a connection
+				}
+			}
+		}
+	}))
+	return causeOf(ctx, serve(ctx, watched))
+}
+
+// causeOf returns why ctx has ended in place of the error that this has led to.
+func causeOf(ctx context.Context, err error) error {
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+type watchedWriter struct {
+	http.ResponseWriter
+
+	steps     atomic.Int64 // odd during a write
+	sentBytes *atomic.Int64
+}
+
+// Unwrap is for http.ResponseController.
+func (w *watchedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+func (w *watchedWriter) Write(p []byte) (total int, _ error) {
+	for piece := range slices.Chunk(p, writeStep) {
+		w.steps.Add(1)
+		n, err := w.ResponseWriter.Write(piece)
+		w.steps.Add(1)
+		w.sentBytes.Add(int64(n))
+		if total += n; err != nil {
+			return total, err
+		}
+	}
+	return total, nil
+}
+
+// pacer slows one connection to a rate. The zero value never waits.
+type pacer struct{ bucket quota.Bucket }
+
+func (s *Service) newPacer(rate float64) pacer {
+	if !s.quotas {
+		return pacer{}
+	}
+	return pacer{quota.NewBucket(rate, burstSeconds*rate, time.Now())}
+}
+
+// spend waits until the rate allows n, or until ctx ends.
+func (p *pacer) spend(ctx context.Context, n int64) {
+	now := time.Now()
+	p.bucket.Spend(now, float64(n))
+	if wait := p.bucket.Wait(now); wait > 0 {
+		retry.Sleep(ctx, wait)
+	}
+}
