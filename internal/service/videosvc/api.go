@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/internal/service/videosvc/internal/playback"
 	"github.com/runnel-io/runnel/internal/service/videosvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -46,6 +47,8 @@ func (s *Service) operations() []awsapi.Operation {
 		s.mediaOperation("GetMedia", getMediaInput, s.readers, s.getMedia),
 		s.mediaOperation("GetMediaForFragmentList", fragmentListInput, s.readers, s.getFragmentList),
 		s.operation("ListFragments", listFragmentsInput, s.listFragments),
+		s.operation("GetHLSStreamingSessionURL", playback.HLSInput, s.getSessionURL),
+		s.mediaOperation("GetClip", playback.ClipInput, s.readers, s.player.Clip),
 	}
 }
 

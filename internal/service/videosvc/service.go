@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/internal/lib/metric"
+	"github.com/runnel-io/runnel/internal/service/videosvc/internal/playback"
 	"github.com/runnel-io/runnel/internal/service/videosvc/internal/store"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/stream"
@@ -24,6 +25,7 @@ type Meter interface {
 type Service struct {
 	env    *service.Env
 	store  *store.Store
+	player *playback.Player
 	meter  Meter
 	quotas bool // AWS's rate limits apply
 
@@ -34,8 +36,9 @@ type Service struct {
 
 // New returns the service.
 func New(env *service.Env, meter Meter, quotas bool) *Service {
+	videos := store.New(env)
 	return &Service{
-		env: env, store: store.New(env), meter: meter, quotas: quotas,
+		env: env, store: videos, player: playback.New(env, videos), meter: meter, quotas: quotas,
 		uploads: newConnections(env, memory.VideoWrites, "uploads"), readers: newConnections(env, memory.VideoReads, "readers"),
 	}
 }
@@ -44,6 +47,7 @@ func New(env *service.Env, meter Meter, quotas bool) *Service {
 func (s *Service) Register(r *service.Registry) error {
 	// Only requests that are signed for this API reach its paths, so they hide no bucket or object.
 	r.AWS(awsapi.Service{Protocol: awsapi.RESTJSON, SigningName: signingName, Operations: append(s.operations(), unsupportedOperations()...)})
+	r.HTTP(s.hlsRoute())
 	value := func(n *atomic.Int64) func(*Service) float64 {
 		return func(*Service) float64 { return float64(n.Load()) }
 	}

@@ -25,13 +25,11 @@ const (
 
 var errGone = notFound("The fragment is no longer in the stream.")
 
-// Route serves playlists and segments. The token takes the place of a signature. It is in the path, so
-// that playlists need not repeat it.
-func (p *Player) Route() awsapi.Operation {
-	return awsapi.Operation{Name: "GetHLSFile", Route: "GET " + pathPrefix + "{token}/{file}", Public: true, Serve: p.serve}
-}
+// Route has the session's token in the path, so that playlists need not repeat it.
+const Route = "GET " + pathPrefix + "{token}/{file}"
 
-func (p *Player) serve(ctx context.Context, w http.ResponseWriter, r *awsapi.Request) error {
+// Serve answers a request for Route, which anyone may send.
+func (p *Player) Serve(ctx context.Context, w http.ResponseWriter, r *awsapi.Request) error {
 	s, v, err := p.openSession(ctx, r.HTTP.PathValue("token"))
 	switch file := r.HTTP.PathValue("file"); {
 	case err != nil:

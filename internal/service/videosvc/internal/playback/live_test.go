@@ -68,7 +68,7 @@ func (f *fixture) get(token, file string) (string, error) {
 	w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)
 	r.SetPathValue("token", token)
 	r.SetPathValue("file", file)
-	err := f.serve(f.t.Context(), w, &awsapi.Request{HTTP: r})
+	err := f.Serve(f.t.Context(), w, &awsapi.Request{HTTP: r})
 	return w.Body.String(), err
 }
 
