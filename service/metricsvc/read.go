@@ -141,7 +141,7 @@ func (r *reader) createdMs(m series.Metric) int64 {
 		}
 		switch name := r.env.Home.Full(m.Realm, d.Value); d.Name {
 		case usage.StreamName:
-			if s, ok := r.local.cluster.Metadata().Stream(name); ok { // Lookup could wait for an election in every query
+			if s, ok := r.local.cluster.Metadata().Stream(name); ok && m.Namespace == usage.Kinesis { // Lookup could wait for an election in every query
 				return s.CreatedMs
 			}
 		case usage.DeliveryStreamName:

@@ -95,7 +95,7 @@ var (
 func Recorded(m series.Metric) bool {
 	all := []*family{incoming, putRecord, putRecords, getRecords, subscribe, subscribeEvent, deliveryIncoming, deliveryPut, deliveryBatch}
 	all = append(all, sqlInput, sqlOutput, sqlProcessing, sqlDelivery)
-	all = slices.Concat(all, invocations, iteratorAges)
+	all = slices.AppendSeq(slices.Concat(all, invocations, iteratorAges), maps.Values(videoEvents))
 	all = slices.AppendSeq(slices.AppendSeq(all, maps.Values(steps)), maps.Values(destinations))
 	return slices.ContainsFunc(all, func(f *family) bool {
 		named := func(one measure) bool { return f.prefix+one.name == m.Name }
