@@ -58,10 +58,12 @@ func TestEveryKindOfStateSurvives(t *testing.T) {
 		populateTablesAndMetrics(t, original, now)
 		acknowledged := populateQueues(t, original)
 		populate(t, original)
+		populateVideo(t, original)
 		populateBuckets(t, original, objects)
 		awaitBackgroundWork(t, original)
 		want := describe(t, original)
 		describeServices(t, original, now, want)
+		describeVideo(t, original, want)
 		m := original.backup(t, place)
 		copyObjects(t, objects, savedObjects)
 		check(t, os.Remove(filepath.Join(savedObjects, "empty"))) // the backup alone must bring this bucket back
@@ -97,6 +99,7 @@ func TestEveryKindOfStateSurvives(t *testing.T) {
 			c := start(t, 1, after.dir, configure, bucketsInDataDir(t, after.dir))
 			got := describe(t, c)
 			describeServices(t, c, now, got)
+			describeVideo(t, c, got)
 			for _, call := range slices.Sorted(maps.Keys(want)) {
 				if got[call] != want[call] {
 					t.Errorf("after %s, %s returns\n%s\nwant\n%s", after.name, call, got[call], want[call])

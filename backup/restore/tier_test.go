@@ -82,18 +82,18 @@ type tiered struct {
 	written *ledger
 }
 
-func startTiered(t *testing.T) *tiered {
+func startTiered(t *testing.T, edit ...func(*node.Config)) *tiered {
 	c := &tiered{dir: t.TempDir(), written: newLedger()}
 	folder, err := objectstore.OpenFolder(t.Context(), objectstore.Config{Location: c.dir})
 	noError(t, err)
 	t.Cleanup(func() { _ = folder.Close() })
 	c.store = folder
-	c.cluster = start(t, 1, "", func(cfg *node.Config) {
+	c.cluster = start(t, 1, "", append(edit, func(cfg *node.Config) {
 		cfg.TierTo, cfg.Broker.TierLocalAge, cfg.Broker.TrimAfterClockJump = c.dir, time.Hour, true
 		began := time.Now()
 		elapsed := func() time.Duration { return time.Since(began) + time.Duration(c.ahead.Load()) }
 		cfg.Broker = cfg.Broker.WithClock(func() time.Time { return began.Add(elapsed()) }, elapsed)
-	})
+	})...)
 	c.create(t, "s", 1)
 	return c
 }

@@ -81,7 +81,7 @@ func newCapList(std cli.Stdio) *cobra.Command {
 	r := remote.New(std, remote.Cluster, "table", "json")
 	cmd := &cobra.Command{
 		Use:     "list",
-		Short:   "List the size and cap of every account and every capped stream",
+		Short:   "List the size and cap of every account, capped stream and video stream",
 		Example: "  runnel cap list\n  runnel cap list --output json",
 		Args:    cobra.NoArgs,
 	}

@@ -18,7 +18,6 @@ var errCorrupt = stream.Errorf(stream.CodeCorrupt, "The index of the video strea
 // Media is what an uploader says about a fragment, so that playlists need no payloads.
 type Media struct {
 	ProducerMs int64 // not negative
-	ClusterNs  int64 // the cluster's own timestamp
 	// These count from ProducerMs: the start and end of all frames, and of the video frames.
 	FirstMs, DurationMs, VideoFromMs, VideoToMs int64
 	// The payload is the header, the producer's tags and the cluster.
@@ -64,7 +63,7 @@ func (f Fragment) TimeMs(by Clock) int64 {
 func (f Fragment) endMs(by Clock) int64 { return f.TimeMs(by) + f.DurationMs }
 
 // fields is a Fragment in the stored order.
-type fields [16]int64
+type fields [15]int64
 
 func (f Fragment) fields() fields {
 	var flags int64
@@ -75,7 +74,7 @@ func (f Fragment) fields() fields {
 	}
 	return fields{
 		int64(f.Number), f.Ordinal, f.Size, int64(f.first), int64(f.last),
-		f.ProducerMs, f.ClusterNs, f.FirstMs, f.DurationMs, f.VideoFromMs, f.VideoToMs,
+		f.ProducerMs, f.FirstMs, f.DurationMs, f.VideoFromMs, f.VideoToMs,
 		f.HeaderBytes, f.TagBytes, int64(f.HeaderHash), int64(f.Digest), flags,
 	}
 }
@@ -84,9 +83,9 @@ func (n fields) fragment() Fragment {
 	return Fragment{
 		Number: uint64(n[0]), Ordinal: n[1], Size: n[2], first: stream.Position(n[3]), last: stream.Position(n[4]),
 		Media: Media{
-			ProducerMs: n[5], ClusterNs: n[6], FirstMs: n[7], DurationMs: n[8], VideoFromMs: n[9], VideoToMs: n[10],
-			HeaderBytes: n[11], TagBytes: n[12], HeaderHash: uint32(n[13]), Digest: uint32(n[14]),
-			KeyFrame: n[15]&1 != 0, HasKeyFrame: n[15]&2 != 0, Continues: n[15]&4 != 0,
+			ProducerMs: n[5], FirstMs: n[6], DurationMs: n[7], VideoFromMs: n[8], VideoToMs: n[9],
+			HeaderBytes: n[10], TagBytes: n[11], HeaderHash: uint32(n[12]), Digest: uint32(n[13]),
+			KeyFrame: n[14]&1 != 0, HasKeyFrame: n[14]&2 != 0, Continues: n[14]&4 != 0,
 		},
 	}
 }
