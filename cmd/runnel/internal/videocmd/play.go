@@ -131,10 +131,14 @@ func (s session) download(ctx context.Context, w io.Writer, input object) (int, 
 		return 0, err
 	}
 	defer response.Body.Close()
+	whole, err := strconv.Atoi(response.Header.Get("X-Runnel-Whole-Fragments"))
+	if err != nil {
+		return 0, errors.New("the response lacks the header X-Runnel-Whole-Fragments; a proxy must pass it on")
+	}
 	for {
 		stall.Reset(downloadStall)
 		if _, err := io.CopyN(w, response.Body, 64<<10); err == io.EOF { // a broken response gives ErrUnexpectedEOF
-			return strconv.Atoi(response.Header.Get("X-Runnel-Whole-Fragments"))
+			return whole, nil
 		} else if err != nil {
 			return 0, err
 		}

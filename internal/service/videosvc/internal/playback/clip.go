@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/internal/service/videosvc/internal/store"
@@ -35,6 +36,7 @@ func (p *Player) Clip(ctx context.Context, w http.ResponseWriter, r *awsapi.Requ
 		included []store.Fragment
 		segments []segment
 		size     int64
+		whole    int
 	)
 	for _, f := range fragments {
 		if size += f.Size; size > maxClipBytes {
@@ -42,6 +44,9 @@ func (p *Player) Clip(ctx context.Context, w http.ResponseWriter, r *awsapi.Requ
 		}
 		for _, s := range line.add(&session{Discontinuity: always}, f) {
 			included, segments = append(included, f), append(segments, s)
+			if f.KeyFrame || !s.StartsDecoding {
+				whole++
+			}
 		}
 	}
 	if len(segments) == 0 {
@@ -56,6 +61,8 @@ func (p *Player) Clip(ctx context.Context, w http.ResponseWriter, r *awsapi.Requ
 				return err
 			}
 		}
+		// AWS's API does not say that a clip lacks frames, but "runnel video clip" must know.
+		w.Header().Set("X-Runnel-Whole-Fragments", strconv.Itoa(whole))
 		return respond(w, "video/mp4", m.writeMP4)
 	})
 }
