@@ -15,7 +15,7 @@ import boto3
 import pytest
 from analytics import runnel
 from conftest import new_name, refused, until
-from nodes import known_everywhere, running
+from nodes import running
 from video import encode, ffmpeg, persisted, put_media, split
 
 START = 1_700_000_000
@@ -195,8 +195,13 @@ def test_what_cannot_be_played(node):
 
 
 @pytest.fixture(scope="module")
-def strict():
-    with running("--auth", "strict", "--nodes", "3", "--log-level", "debug") as cluster:
+def audit_log(tmp_path_factory):
+    return tmp_path_factory.mktemp("playback") / "audit"
+
+
+@pytest.fixture(scope="module")
+def strict(audit_log):
+    with running("--auth", "strict", "--nodes", "3", "--log-level", "debug", "--audit-log", str(audit_log)) as cluster:
         yield cluster
 
 
@@ -205,7 +210,7 @@ def guarded(strict, tmp_path):
     """A stream in a second region, with a key of its own."""
     policy = tmp_path / "policy.json"
     policy.write_text(json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "kinesisvideo:*", "Resource": "*"}]}))
-    key = known_everywhere(strict, json.loads(runnel("key", "create", "--policy", policy, "--output", "json", "--endpoint", strict.grpc)))
+    key = json.loads(runnel("key", "create", "--policy", policy, "--output", "json", "--endpoint", strict.grpc))
     return Camera(strict, (key["id"], key["secret"]), "eu-west-1").put(encode())
 
 
@@ -225,7 +230,7 @@ def test_all_nodes_continue_a_live_playlist(strict, guarded):
     assert decode(played)[0][1] == decode(encode())[0][1] + decode(one_fragment)[0][1] + decode(encode())[0][1]
 
 
-def test_a_url_opens_only_its_own_media(strict, guarded):
+def test_a_url_opens_only_its_own_media(strict, guarded, audit_log):
     narrow, wide = guarded.on_demand(between(end=START + 1)), guarded.on_demand()
     later = segments(playlist(wide))[-1]
     assert (status(wide, later), status(narrow, later)) == (200, 403)
@@ -238,4 +243,5 @@ def test_a_url_opens_only_its_own_media(strict, guarded):
     assert (status(narrow), status(fresh)) == (404, 200)
     runnel("key", "disable", guarded.options["key"][0], "--endpoint", strict.grpc)
     until(lambda: status(fresh) == 403, timeout=10)
-    assert "GetHLSStreamingSessionURL" in strict.said() and seal not in strict.said()
+    logs = strict.said() + audit_log.read_text()
+    assert "GetHLSStreamingSessionURL" in logs and seal not in logs and claims[:40] not in logs
