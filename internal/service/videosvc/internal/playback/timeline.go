@@ -46,6 +46,8 @@ type timeline struct {
 	ShiftMs    int64    `json:"shift"`   // from producer time to the timeline
 	EndMs      int64    `json:"end"`
 	VideoEndMs int64    `json:"videoEnd"`
+	// OpenEnded says that the last fragment was a lone frame without a duration, which lasts until the next.
+	OpenEnded bool `json:"open,omitempty"`
 }
 
 // add returns the segments of the next fragment: none if it cannot be decoded, and several if it exceeds
@@ -60,7 +62,7 @@ func (l *timeline) add(s *session, f store.Fragment) []segment {
 	if restart && !f.HasKeyFrame {
 		return nil
 	}
-	jump := restart || gap > maxReorderMs || f.KeyFrame && gap > maxGapMs
+	jump := restart || gap > maxReorderMs || f.KeyFrame && !l.OpenEnded && gap > maxGapMs
 	if jump {
 		if first {
 			l.EndMs = originMs
@@ -72,7 +74,7 @@ func (l *timeline) add(s *session, f store.Fragment) []segment {
 	}
 	l.Recent = append(l.Recent[max(len(l.Recent)-maxHistory, 0):], f.Number)
 	duration := max(at+min(f.DurationMs, f.FirstMs+maxFragmentMs)-l.EndMs, 1)
-	l.Ordinal, l.EndMs = f.Ordinal, l.EndMs+duration
+	l.Ordinal, l.EndMs, l.OpenEnded = f.Ordinal, l.EndMs+duration, f.DurationMs == f.FirstMs
 	l.VideoEndMs = min(max(l.VideoEndMs, at+f.VideoToMs), l.EndMs)
 
 	// Players reset their decoder at a marker, so one within a group of pictures would lose its rest.
