@@ -141,8 +141,8 @@ func (c *cutter) cut(n int) error {
 	at := (max(cmp.Or(lead, all).from, c.nextTime) + h.Scale - 1).Truncate(h.Scale)
 	data = slices.Grow(h.AppendCluster(data, at, int64(all.bytes)), all.bytes)
 	for _, b := range c.blocks[:n] {
-		if !h.MoveBlock(b.element, b.Block, at) {
-			return fmt.Errorf("the time of the input's track %d goes back by %v", b.Track, at-b.Time)
+		if at-b.Time > maxSpan || !h.MoveBlock(b.element, b.Block, at) {
+			return fmt.Errorf("the time of the input's track %d goes back by %v; a time-lapse needs ffmpeg's -bf 0", b.Track, at-b.Time)
 		}
 		data = append(data, b.element...)
 	}

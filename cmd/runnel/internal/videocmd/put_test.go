@@ -138,6 +138,7 @@ func TestFaults(t *testing.T) {
 		"own orphan":     {[]string{"mute", superseded, superseded}, nil, "K0 | K1000", "newer upload", 1},
 		"rejected":       {[]string{`,"ErrorId":4008,"ErrorCode":"STREAM_NOT_ACTIVE"`}, nil, "K0", "STREAM_NOT_ACTIVE", 0},
 		"truncated":      {nil, clusters("p3040")[:35], all, "truncated", 0},
+		"far B-frame":    {nil, clusters("p40000 p10000"), all + " | p40000", "-bf 0", 0},
 		"time goes back": {nil, clusters("K0"), all, "goes back by 3s", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
