@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -71,6 +72,14 @@ func (n *videoNode) open(r *http.Request, status int) io.ReadCloser {
 func (n *videoNode) getMedia(name string, status int) io.ReadCloser {
 	n.t.Helper()
 	return n.open(n.call("/getMedia", `{"StartSelector": {"StartSelectorType": "EARLIEST"}, "StreamName": "`+name+`"}`), status)
+}
+
+func (n *videoNode) expectFragments(want int) {
+	n.t.Helper()
+	listed, _ := io.ReadAll(n.open(n.call("/listFragments", `{"StreamName": "door"}`), 200))
+	if bytes.Count(listed, []byte("FragmentNumber")) != want {
+		n.t.Errorf("want %d fragments, got %s", want, listed)
+	}
 }
 
 type videoUpload struct {
@@ -164,6 +173,14 @@ func TestVideoProducersSignatures(t *testing.T) {
 		r.Host = r.URL.Hostname()
 		r.Header.Set("User-Agent", "AWS-SDK-KVS/3.0")
 		n.expect(n.signed(r, n.user, "kinesisvideo", body), 200, `"`+n.url+`"`)
+
+		k, err := n.Client(t).CreateKey(t.Context(), client.KeySpec{Policies: []string{videoPolicy}, Session: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.user = aws.Credentials{AccessKeyID: k.ID, SecretAccessKey: k.Secret}
+		n.putSigned("door", digest(""), 200, "X-Amz-Security-Token", k.SessionToken).start()
+		n.putSigned("door", digest(""), 403, "X-Amz-Security-Token", "other")
 	})
 }
 
@@ -187,10 +204,7 @@ func TestVideoErrorAcknowledgements(t *testing.T) {
 			_ = u.body.Close()
 			u.expect("PERSISTED 1000", "ERROR "+want, "end")
 		}
-		listed, _ := io.ReadAll(n.open(n.call("/listFragments", `{"StreamName": "door"}`), 200))
-		if bytes.Count(listed, []byte("FragmentNumber")) != 2 {
-			t.Errorf("want the two good fragments, got %s", listed)
-		}
+		n.expectFragments(2)
 
 		older := n.camera("door")
 		n.camera("door")
@@ -262,5 +276,49 @@ func TestVideoReadersAreLimitedPerStream(t *testing.T) {
 		time.Sleep(time.Second)
 		n.getMedia("door", 200)
 		n.expect(n.request("GET", n.admin+"/metrics", ""), 200, "runnel_video_readers 33\n")
+	})
+}
+
+func TestVideoBrokenUploadKeepsOnlyWholeFragments(t *testing.T) {
+	overEachHTTP(t, func(t *testing.T, n *videoNode) {
+		u := n.camera("door")
+		u.send(mkvtest.Fragment(1000, 2, 100), mkvtest.OpenCluster(2000, mkvtest.Block(1, 0, true, []byte("frame"))))
+		u.expect("BUFFERING 2000")
+		_ = u.body.CloseWithError(io.ErrClosedPipe)
+		time.Sleep(2 * time.Second)
+		n.expectFragments(2)
+		n.expect(n.request("GET", n.admin+"/metrics", ""), 200, "runnel_video_uploads 0\n")
+	})
+}
+
+func TestVideoOnlySessionURLsAllowAnyOrigin(t *testing.T) {
+	overEachHTTP(t, func(t *testing.T, n *videoNode) {
+		n.camera("door")
+		var session struct{ HLSStreamingSessionURL string }
+		if err := json.NewDecoder(n.open(n.call("/getHLSStreamingSessionURL", `{"StreamName": "door"}`), 200)).Decode(&session); err != nil {
+			t.Fatal(err)
+		}
+		url := session.HLSStreamingSessionURL
+		token := path.Base(path.Dir(url))
+		for r, want := range map[*http.Request]string{
+			n.request("GET", url, ""):                                       "200 *",
+			n.request("OPTIONS", url, ""):                                   "200 *",
+			n.request("GET", strings.Replace(url, token, token+"x", 1), ""): "403 *",
+			n.request("GET", n.url+"/_functions/code", ""):                  "403 ",
+			n.call("/listStreams", "{}"):                                    "403 ",
+		} {
+			r.Header.Set("Origin", "https://player.example")
+			response, err := n.http.Do(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = response.Body.Close()
+			if got := fmt.Sprint(response.StatusCode, " ", response.Header.Get("Access-Control-Allow-Origin")); got != want {
+				t.Errorf("%s %s: got %q, want %q", r.Method, r.URL, got, want)
+			}
+		}
+		if audit := n.audit.String(); !strings.Contains(audit, "GetHLSStreamingSessionURL") || strings.Contains(audit, token) {
+			t.Errorf("want the call without its token in the audit log:\n%s", audit)
+		}
 	})
 }

@@ -47,7 +47,7 @@ func New(env *service.Env, meter Meter, quotas bool) *Service {
 func (s *Service) Register(r *service.Registry) error {
 	// Only requests that are signed for this API reach its paths, so they hide no bucket or object.
 	r.AWS(awsapi.Service{Protocol: awsapi.RESTJSON, SigningName: signingName, Operations: append(s.operations(), unsupportedOperations()...)})
-	r.HTTP(s.hlsRoute())
+	r.HTTP(s.hlsRoute(), hlsPreflightRoute())
 	value := func(n *atomic.Int64) func(*Service) float64 {
 		return func(*Service) float64 { return float64(n.Load()) }
 	}
