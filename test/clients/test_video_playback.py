@@ -148,6 +148,12 @@ def test_a_gap_and_a_clock_that_goes_back_are_closed(node):
     assert decode(camera.on_demand())[0][0][::len(pictures)] == [0, 100_000, 200_000]  # NEVER keeps gaps
 
 
+def test_a_clip_keeps_a_short_pause_within_an_upload(node):
+    header, clusters = split(encode())
+    times, _ = decode(Camera(node).put(header + clusters[0] + clusters[3]).clip())[0]
+    assert times[9:11] == [900, 3000]
+
+
 def test_changed_codec_data(node):
     first, second = encode(b_frames=0), record(size="64x64", audio=False)
     camera = Camera(node).put(first).put(second, START + 4)
@@ -176,6 +182,15 @@ def test_a_replay_is_paced_and_ends(node):
     until(lambda: "#EXT-X-ENDLIST" in playlist(url))
     assert time.monotonic() - begun > 0.99
     assert decode(url) == decode(encode())
+
+
+def test_video_plays_without_its_unsupported_audio(node):
+    camera = Camera(node).put(record().replace(b"A_AAC", b"A_AC3"))
+    with refused("UnsupportedStreamMediaTypeException"):
+        camera.clip()
+    camera.archive.meta.events.register("before-sign", lambda request, **_: request.headers.add_header("X-Runnel-Video-Only", "true"))
+    for output in camera.clip(), camera.on_demand():
+        assert decode(output) == decode(record())[:1]
 
 
 def test_what_cannot_be_played(node):

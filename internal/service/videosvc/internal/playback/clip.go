@@ -38,11 +38,12 @@ func (p *Player) Clip(ctx context.Context, w http.ResponseWriter, r *awsapi.Requ
 		size     int64
 		whole    int
 	)
+	settings := &session{Mode: clip, VideoOnly: videoOnly(r)}
 	for _, f := range fragments {
 		if size += f.Size; size > maxClipBytes {
 			break
 		}
-		for _, s := range line.add(&session{Discontinuity: always}, f) {
+		for _, s := range line.add(settings, f) {
 			included, segments = append(included, f), append(segments, s)
 			if f.KeyFrame || !s.StartsDecoding {
 				whole++
@@ -55,7 +56,7 @@ func (p *Player) Clip(ctx context.Context, w http.ResponseWriter, r *awsapi.Requ
 	if slices.ContainsFunc(segments, func(s segment) bool { return s.Header != segments[0].Header }) {
 		return errCodecChanged
 	}
-	return p.withMovie(ctx, v, included, func(m *movie) error {
+	return p.withMovie(ctx, settings, v, included, func(m *movie) error {
 		for i, s := range segments {
 			if err := m.scan(i, s.AtMs, s.StartsDecoding); err != nil {
 				return err

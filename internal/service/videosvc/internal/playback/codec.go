@@ -43,9 +43,9 @@ type track struct {
 }
 
 // playable returns the first video track and the first audio track, as far as they exist.
-func playable(h *matroska.Header) (tracks []matroska.Track) {
+func playable(h *matroska.Header, videoOnly bool) (tracks []matroska.Track) {
 	for _, kind := range []int{matroska.Video, matroska.Audio} {
-		if i := slices.IndexFunc(h.Tracks, func(t matroska.Track) bool { return t.Type == kind }); i >= 0 {
+		if i := slices.IndexFunc(h.Tracks, func(t matroska.Track) bool { return t.Type == kind }); i >= 0 && (kind == matroska.Video || !videoOnly) {
 			tracks = append(tracks, h.Tracks[i])
 		}
 	}
@@ -63,7 +63,8 @@ func newTrack(from matroska.Track) (*track, error) {
 	case "A_AAC":
 		parse = t.parseAAC
 	default:
-		return nil, failure(codeMediaType, "Track %d has the codec %.40q. Playback needs H.264 or H.265 video and AAC audio.", from.Number, from.CodecID)
+		return nil, failure(codeMediaType, "Track %d has the codec %.40q. Playback needs H.264 or H.265 video and AAC audio. "+
+			"Convert other audio, such as G.711, with ffmpeg's -c:a aac, or leave it out with the header X-Runnel-Video-Only: true.", from.Number, from.CodecID)
 	}
 	if len(from.CodecPrivate) == 0 {
 		return nil, failure(codeNoCodecData, "Track %d has no codec private data.", from.Number)
@@ -192,9 +193,6 @@ func (t *track) parseAAC(data []byte) error {
 // units returns the NAL units to send for a video frame, or an audio frame as it is. It returns nil for a malformed frame.
 func (t *track) units(frame matroska.Frame) (units [][]byte) {
 	if !t.codec.IsVideo() {
-		if len(frame.Data) == 0 || len(frame.Data) > maxAudioBytes {
-			return nil
-		}
 		return [][]byte{frame.Data}
 	}
 	for rest := cryptobyte.String(frame.Data); !rest.Empty(); {

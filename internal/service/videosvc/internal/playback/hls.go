@@ -133,7 +133,7 @@ func (p *Player) serveInit(ctx context.Context, w http.ResponseWriter, s *sessio
 	if err != nil {
 		return err
 	}
-	return p.withMovie(ctx, v, []store.Fragment{f}, func(m *movie) error {
+	return p.withMovie(ctx, s, v, []store.Fragment{f}, func(m *movie) error {
 		return respond(w, "video/mp4", func(w io.Writer) error { return writeInit(w, m.tracks) })
 	})
 }
@@ -152,7 +152,7 @@ func (p *Player) serveSegment(ctx context.Context, w http.ResponseWriter, s *ses
 	if err != nil || own < 0 {
 		return cmp.Or(err, errGone)
 	}
-	return p.withMovie(ctx, v, fragments[:own+1], func(m *movie) error {
+	return p.withMovie(ctx, s, v, fragments[:own+1], func(m *movie) error {
 		if err := m.scanSegment(r, s.TS); err != nil {
 			return err
 		}

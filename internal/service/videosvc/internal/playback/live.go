@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 
 	"github.com/runnel-io/runnel/internal/service/kvdoc"
@@ -12,9 +13,10 @@ import (
 )
 
 const (
-	defaultWindow = 5   // segments
-	maxWindow     = 200 // segments; it bounds the row
-	maxSessions   = 5000
+	defaultWindow = 5      // segments
+	maxWindow     = 200    // segments; it bounds the row
+	maxSessions   = 5000   // of an account in a region
+	maxViewers    = 500    // sessions of one stream
 	maxSilenceMs  = 30_000 // before a LIVE session begins
 )
 
@@ -34,11 +36,22 @@ type window struct {
 
 // rowKey sorts an account's sessions by their expiry.
 func (s *session) rowKey(expiresMs int64) []byte {
-	return kvdoc.Key("window", s.realm(), fmt.Sprintf("%016d", expiresMs), s.ID)
+	return kvdoc.Key("window", s.realm(), fmt.Sprintf("%016d", expiresMs), s.ID, s.StreamID)
+}
+
+// byStream returns the key that lists a row under its stream.
+func byStream(rowKey []byte) []byte {
+	return fmt.Appendf(nil, "by-stream/%s/%s", path.Base(string(rowKey)), rowKey)
 }
 
 // createWindow stores a new session's row, and deletes some that have expired.
 func (p *Player) createWindow(ctx context.Context, s *session, first store.Fragment) error {
+	unexpired := kv.Range{Start: byStream(s.rowKey(p.env.Now().UnixMilli())), End: byStream(s.rowKey(noEnd))}
+	if viewers, err := p.env.KV.Scan(ctx, p.rows.Name, kv.Query{Range: unexpired, MaxItems: maxViewers}); err != nil {
+		return err
+	} else if len(viewers.Items) == maxViewers {
+		return failure(codeLimit, "The stream has %d live sessions. Share a URL, or wait until one expires.", maxViewers)
+	}
 	counter := kvdoc.Key("window-count", s.realm())
 	return p.rows.Update(ctx, func(txn *kv.Txn) error {
 		old := kv.Range{Start: s.rowKey(0), End: s.rowKey(p.env.Now().UnixMilli())}
@@ -54,8 +67,9 @@ func (p *Player) createWindow(ctx context.Context, s *session, first store.Fragm
 		}
 		for _, item := range expired.Items {
 			txn.If = append(txn.If, kv.Condition{Key: item.Key, Revision: item.Revision})
-			txn.Delete = append(txn.Delete, item.Key)
+			txn.Delete = append(txn.Delete, item.Key, byStream(item.Key))
 		}
+		txn.Put = []kv.Put{{Key: byStream(s.rowKey(s.ExpiresMs))}}
 		txn.Add = []kv.Add{{Key: counter, Delta: int64(1 - len(expired.Items))}}
 		kvdoc.Put(txn, s.rowKey(s.ExpiresMs), window{FromMs: first.TimeMs(s.order()), After: first.Number - 1})
 		return nil
@@ -76,11 +90,11 @@ func (p *Player) liveEdge(ctx context.Context, s *session, v *store.Stream) ([]s
 	if n := len(fragments); err != nil || n == 0 || p.env.Now().UnixMilli()-fragments[n-1].ServerMs() > maxSilenceMs {
 		return nil, cmp.Or(err, notFound("No fragments were found in the stream within the last 30 seconds."))
 	}
-	// Start after the last pause or change of codec data, if a key frame has come since.
-	start, wanted := 0, cmp.Or(s.Limit, defaultWindow)
+	// Start at a key frame after the last pause or change of codec data.
+	start, wanted := len(fragments), cmp.Or(s.Limit, defaultWindow)
 	var totalMs, targetSec int64 = 0, 1
 	for i, f := range slices.Backward(fragments) {
-		if start > 0 && (f.HeaderHash != fragments[start].HeaderHash || fragments[i+1].ServerMs()-f.ServerMs() > maxSilenceMs) {
+		if i+1 < len(fragments) && (f.HeaderHash != fragments[i+1].HeaderHash || fragments[i+1].ServerMs()-f.ServerMs() > maxSilenceMs) {
 			break
 		}
 		totalMs, targetSec = totalMs+f.DurationMs, max(targetSec, seconds(f.DurationMs))

@@ -26,6 +26,7 @@ type fixture struct {
 	v          *store.Stream
 	aheadBy    time.Duration // the service's clock, so that hours pass without the broker's timers
 	producerMs int64
+	keyless    bool
 }
 
 func simulate(t *testing.T, test func(*fixture)) {
@@ -51,7 +52,7 @@ func (f *fixture) upload(count int, durationMs int64) {
 		_, err := u.Write(append(mkvtest.Header(mkvtest.H264), mkvtest.Fragment(f.producerMs, int(durationMs/40), 5)...))
 		must(f.t, err)
 		must(f.t, u.End(store.Media{
-			ProducerMs: f.producerMs, DurationMs: durationMs, VideoToMs: durationMs, KeyFrame: true, HasKeyFrame: true, Continues: i > 0,
+			ProducerMs: f.producerMs, DurationMs: durationMs, VideoToMs: durationMs, KeyFrame: !f.keyless, HasKeyFrame: !f.keyless, Continues: i > 0,
 		}, func(store.Fragment) {}))
 		f.producerMs += durationMs
 	}
@@ -156,6 +157,36 @@ func TestAReplayFollowsRealTimeAndSkipsNothing(t *testing.T) {
 	})
 }
 
+func TestLiveDoesNotBeginBeforeAPause(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.upload(3, 1000)
+		time.Sleep(31 * time.Second)
+		f.keyless = true
+		f.upload(1, 1000)
+		if _, err := f.start(live, 0, time.Hour); err != errNoFragments {
+			f.t.Errorf("got %v, want %v", err, errNoFragments)
+		}
+	})
+}
+
+func TestOneStreamCannotTakeAllSessions(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		create := func(streamID string, n int) error {
+			s := &session{ID: strconv.Itoa(n), StreamID: streamID, ExpiresMs: f.env.Now().UnixMilli() + 300_000}
+			return f.createWindow(f.t.Context(), s, store.Fragment{Number: 1})
+		}
+		for n := range maxViewers {
+			must(f.t, create("a", n))
+		}
+		if err := create("a", maxViewers); err == nil || awsapi.ErrorOf(err).Code != codeLimit {
+			f.t.Errorf("got %v, want %s", err, codeLimit)
+		}
+		must(f.t, create("b", 0))
+		f.aheadBy = time.Hour
+		must(f.t, create("a", maxViewers))
+	})
+}
+
 func TestSessionsExpireAndAreLimited(t *testing.T) {
 	simulate(t, func(f *fixture) {
 		expect := func(code string, err error) {
@@ -181,8 +212,8 @@ func TestSessionsExpireAndAreLimited(t *testing.T) {
 		_, err = f.get(token, mediaFile)
 		expect(errSession.Code, err)
 		f.watch("LIVE_REPLAY", 0)
-		if rows, err := f.env.KV.Scan(f.t.Context(), f.rows.Name, kv.Query{}); err != nil || len(rows.Items) != 2 {
-			f.t.Errorf("%d rows, %v; want the counter and one session", len(rows.Items), err)
+		if rows, err := f.env.KV.Scan(f.t.Context(), f.rows.Name, kv.Query{}); err != nil || len(rows.Items) != 3 {
+			f.t.Errorf("%d rows, %v; want the counter and one session's two", len(rows.Items), err)
 		}
 	})
 }

@@ -33,6 +33,7 @@ type sample struct {
 type movie struct {
 	open       func(store.Fragment) (io.Reader, error)
 	budget     *budget
+	videoOnly  bool
 	blockBytes int // what a cursor's buffer has been charged for
 
 	fragments []store.Fragment
@@ -118,7 +119,7 @@ func (m *movie) readTracks() error {
 	if err := m.seek(c, int32(len(m.fragments)-1)); err != nil {
 		return err
 	}
-	for _, from := range playable(c.cluster.Header) {
+	for _, from := range playable(c.cluster.Header, m.videoOnly) {
 		t, err := newTrack(from)
 		if err != nil {
 			return err
@@ -126,7 +127,7 @@ func (m *movie) readTracks() error {
 		m.tracks = append(m.tracks, t)
 	}
 	if len(m.tracks) == 0 {
-		return failure(codeMediaType, "The stream has neither a video track nor an audio track.")
+		return failure(codeMediaType, "The stream has no track that can be played.")
 	}
 	return nil
 }
@@ -138,7 +139,7 @@ func (m *movie) scan(index int, atMs int64, startsDecoding bool) error {
 	if err := m.seek(c, int32(index)); err != nil {
 		return err
 	}
-	sources := playable(c.cluster.Header)
+	sources := playable(c.cluster.Header, m.videoOnly)
 	if len(sources) != len(m.tracks) {
 		return errCodecChanged
 	}
@@ -151,10 +152,13 @@ func (m *movie) scan(index int, atMs int64, startsDecoding bool) error {
 			return err
 		}
 		i := slices.IndexFunc(sources, func(t matroska.Track) bool { return t.Number == frame.Track })
-		if i < 0 {
+		if i < 0 || len(frame.Data) == 0 {
 			continue
 		}
 		t := m.tracks[i]
+		if !t.codec.IsVideo() && len(frame.Data) > maxAudioBytes {
+			return failure(codeFrame, "Fragment %d has an audio frame of more than %d bytes.", m.fragments[index].Number, maxAudioBytes)
+		}
 		units := t.units(frame)
 		if units == nil {
 			return failure(codeFrame, "Frame %d of fragment %d is malformed. Video needs NAL units with lengths, not Annex B start codes.", c.read, m.fragments[index].Number)

@@ -69,6 +69,9 @@ func New(env *service.Env, from *store.Store) *Player {
 	}
 }
 
+// videoOnly reads an extension that makes footage playable although its audio is not.
+func videoOnly(r *awsapi.Request) bool { return r.HTTP.Header.Get("X-Runnel-Video-Only") == "true" }
+
 // selection is a range of start times, inclusive.
 type selection struct {
 	By     store.Clock `json:"by"`
@@ -122,7 +125,7 @@ func (p *Player) list(ctx context.Context, v *store.Stream, s selection, after u
 }
 
 // withMovie reserves memory for repackaging fragments, reads their tracks and calls use.
-func (p *Player) withMovie(ctx context.Context, v *store.Stream, fragments []store.Fragment, use func(*movie) error) error {
+func (p *Player) withMovie(ctx context.Context, s *session, v *store.Stream, fragments []store.Fragment, use func(*movie) error) error {
 	var largest int64
 	for _, f := range fragments {
 		largest = max(largest, min(f.Size, store.ReadBytes))
@@ -130,7 +133,8 @@ func (p *Player) withMovie(ctx context.Context, v *store.Stream, fragments []sto
 	buffers := 2*cursorBytes + 3*largest // each cursor holds a piece, while a third is being read
 	return withBudget(ctx, p.memory, buffers+largest+int64(len(fragments))*50*sampleBytes, func(b *budget) error {
 		b.used = buffers
-		m := &movie{budget: b, fragments: fragments, open: func(f store.Fragment) (io.Reader, error) { return p.store.Open(ctx, v, f) }}
+		m := &movie{budget: b, fragments: fragments, videoOnly: s.VideoOnly}
+		m.open = func(f store.Fragment) (io.Reader, error) { return p.store.Open(ctx, v, f) }
 		if err := m.readTracks(); err != nil {
 			return err
 		}

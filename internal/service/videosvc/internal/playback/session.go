@@ -20,6 +20,7 @@ import (
 const (
 	live     = "LIVE"
 	onDemand = "ON_DEMAND"
+	clip     = "CLIP" // the mode of GetClip, which has no URL
 	always   = "ALWAYS"
 	never    = "NEVER"
 
@@ -40,12 +41,13 @@ type session struct {
 	Region    string              `json:"region"`
 	Stream    string              `json:"stream"`
 	StreamID  string              `json:"streamId"`
-	Maker     principal.Principal `json:"maker"`
+	Creator   principal.Principal `json:"creator"`
 	ExpiresMs int64               `json:"expires"`
 
 	selection
 	Mode          string `json:"mode"`
 	TS            bool   `json:"ts,omitempty"`
+	VideoOnly     bool   `json:"videoOnly,omitempty"`
 	Discontinuity string `json:"breaks"`
 	ShowTimes     bool   `json:"times,omitempty"`
 	Limit         int    `json:"limit,omitempty"`  // of segments in a playlist; 0 is the default
@@ -68,10 +70,10 @@ func (p *Player) keys() stream.Keyring { return p.env.Broker.Cluster().Metadata(
 // SessionURL serves GetHLSStreamingSessionURL to a caller who has been authorized.
 func (p *Player) SessionURL(ctx context.Context, r *awsapi.Request, v *store.Stream, endpoint string) (_ string, err error) {
 	s := &session{
-		Maker: principal.Of(&r.Caller), ExpiresMs: p.env.Now().UnixMilli() + 1000*r.Int("Expires", 300),
+		Creator: principal.Of(&r.Caller), ExpiresMs: p.env.Now().UnixMilli() + 1000*r.Int("Expires", 300),
 		Mode: cmp.Or(r.Text("PlaybackMode"), live), TS: r.Text("ContainerFormat") == "MPEG_TS",
 		Discontinuity: r.Text("DiscontinuityMode"), ShowTimes: r.Text("DisplayFragmentTimestamp") == always,
-		Limit: int(r.Int("MaxMediaPlaylistFragmentResults", 0)),
+		Limit: int(r.Int("MaxMediaPlaylistFragmentResults", 0)), VideoOnly: videoOnly(r),
 	}
 	if s.selection, err = readSelection(r.Inner("HLSFragmentSelector"), s.Mode); err != nil {
 		return "", err
@@ -96,7 +98,7 @@ func (p *Player) begin(ctx context.Context, s *session, v *store.Stream) (_ stri
 		return err
 	})
 	if err == nil {
-		err = p.withMovie(ctx, v, []store.Fragment{first}, s.describe)
+		err = p.withMovie(ctx, s, v, []store.Fragment{first}, s.describe)
 	}
 	if err == nil && s.Mode != onDemand {
 		err = p.createWindow(ctx, s, first)
@@ -147,7 +149,7 @@ func (s *session) describe(m *movie) error {
 	return nil
 }
 
-// openSession verifies a token, and that its maker may still play the stream.
+// openSession verifies a token, and that its creator may still play the stream.
 func (p *Player) openSession(ctx context.Context, token string) (*session, *store.Stream, error) {
 	body, seal, _ := strings.Cut(token, ".")
 	if _, _, err := p.keys().OpenPage(sessionKind+body, seal, 0); err != nil {
@@ -165,9 +167,9 @@ func (p *Player) openSession(ctx context.Context, token string) (*session, *stor
 		return nil, nil, err
 	}
 	if p.env.Strict {
-		err = p.env.Guard.Authorize(s.Maker.Caller(s.realm()), "kinesisvideo:GetHLSStreamingSessionURL", v.ARN())
+		err = p.env.Guard.Authorize(s.Creator.Caller(s.realm()), "kinesisvideo:GetHLSStreamingSessionURL", v.ARN())
 		if err != nil && stream.CodeOf(err) != stream.CodeUnavailable {
-			err = errSession // the viewer must not learn of the maker's policies
+			err = errSession // the viewer must not learn of the creator's policies
 		}
 	}
 	return &s, v, err

@@ -5,7 +5,7 @@ import "github.com/runnel-io/runnel/internal/service/videosvc/internal/store"
 const (
 	originMs      = 10_000 // where a timeline starts, so that frames can be decoded earlier
 	jitterMs      = 50     // AWS's limit for ON_DISCONTINUITY
-	maxGapMs      = 1000   // longer gaps are closed
+	maxGapMs      = 1000   // longer gaps are skipped
 	maxReorderMs  = 10_000 // how far B-frames can move the bounds of a fragment that lacks a key frame at its start
 	maxFragmentMs = 30_000 // frames can claim any duration
 	maxHistory    = 20     // fragments; enough to find the frames that wait to be shown, even if each has one
@@ -62,7 +62,8 @@ func (l *timeline) add(s *session, f store.Fragment) []segment {
 	if restart && !f.HasKeyFrame {
 		return nil
 	}
-	jump := restart || gap > maxReorderMs || f.KeyFrame && !l.OpenEnded && gap > maxGapMs
+	// A short pause may be a camera that has lowered its frame rate. A file can show a frame for that long, but HLS players stall.
+	jump := restart || gap > maxReorderMs || s.Mode != clip && f.KeyFrame && !l.OpenEnded && gap > maxGapMs
 	if jump {
 		if first {
 			l.EndMs = originMs
