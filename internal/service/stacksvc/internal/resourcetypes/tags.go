@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/runnel-io/runnel/internal/service/stacksvc/internal/resourcetypes/internal/props"
 )
@@ -38,23 +37,11 @@ func (t *tagging) input(target string) object {
 	return t.fixed.With(object{cmp.Or(t.target, "ResourceARN"): target})
 }
 
-// tagsAt returns the tags at path, which are a map or a list of pairs.
-func tagsAt(o object, path string) object {
-	if all := o.Object(path); all != nil && strings.EqualFold(path, "Tags") { // at other paths, it is XML's list of one
-		return all
-	}
-	tags := object{}
-	for _, pair := range o.Objects(path) {
-		tags[pair.Text("Key")+pair.Text("TagKey")] = pair.Text("Value") + pair.Text("TagValue")
-	}
-	return tags
-}
-
 func (s *step) listTags(t *tagging, target string) object {
 	if t.described {
-		return tagsAt(s.found, "Tags")
+		return props.TagsAt(s.found, "Tags")
 	}
-	return tagsAt(s.find(cmp.Or(t.list, "ListTagsForResource"), t.input(target)), cmp.Or(t.listed, "Tags"))
+	return props.TagsAt(s.find(cmp.Or(t.list, "ListTagsForResource"), t.input(target)), cmp.Or(t.listed, "Tags"))
 }
 
 // markOf returns the owner tag of another resource of the same API.
@@ -75,7 +62,7 @@ func (s *step) wantedTags(stack map[string]string, properties object) object {
 	for key, value := range stack {
 		tags[key] = value
 	}
-	return tags.With(tagsAt(properties, "Tags")).With(object{ownerTag: s.resource.Token})
+	return tags.With(props.TagsAt(properties, "Tags")).With(object{ownerTag: s.resource.Token})
 }
 
 func (s *step) tags() props.Tags { return props.Tags(s.wantedTags(s.call.Tags, s.p)) }

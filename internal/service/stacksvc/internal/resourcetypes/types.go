@@ -87,6 +87,7 @@ func kinds() map[string]kind {
 		"AWS::Kinesis::Stream":                 kinesisStream(),
 		"AWS::Kinesis::StreamConsumer":         kinesisConsumer(),
 		"AWS::KinesisFirehose::DeliveryStream": deliveryStream(),
+		"AWS::KinesisVideo::Stream":            videoStream(),
 		"AWS::Lambda::Alias":                   lambdaAlias(),
 		"AWS::Lambda::EventInvokeConfig":       lambdaEventInvokeConfig(),
 		"AWS::Lambda::EventSourceMapping":      lambdaMapping(),

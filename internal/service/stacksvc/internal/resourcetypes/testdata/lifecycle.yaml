@@ -199,6 +199,11 @@ cases:
     extra: {ClientIdList: [first, second], ThumbprintList: [aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa], Tags: *tags}
     show: {GetOpenIDConnectProvider: {OpenIDConnectProviderArn: "arn:aws:iam::000000000000:oidc-provider/$NAME.invalid"}}
     adds: [second, aaaaaaaa, blue]
+  - type: AWS::KinesisVideo::Stream
+    base: {Name: $NAME, DeviceName: porch, MediaType: video/h264}
+    extra: {DataRetentionInHours: "48", DeviceName: garage, MediaType: video/h265, Tags: *tags}
+    show: {ListStreams: {}, ListTagsForStream: {StreamName: $NAME}}
+    adds: ['"DataRetentionInHours":48', garage, video/h265, blue]
   - type: AWS::Logs::LogGroup
     base: {LogGroupName: $NAME}
     extra: {RetentionInDays: "7", KmsKeyId: "$ARN:kms:key/$KEY1", Tags: *tags}

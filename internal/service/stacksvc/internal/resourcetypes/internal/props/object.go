@@ -180,3 +180,15 @@ func Contains(have, want any) bool {
 	}
 	return true
 }
+
+// TagsAt returns the tags at path, which are a map or a list of pairs.
+func TagsAt(o Object, path string) Object {
+	if all := o.Object(path); all != nil && strings.EqualFold(path, "Tags") { // at other paths, it is XML's list of one
+		return all
+	}
+	tags := Object{}
+	for _, pair := range o.Objects(path) {
+		tags[pair.Text("Key")+pair.Text("TagKey")] = pair.Text("Value") + pair.Text("TagValue")
+	}
+	return tags
+}
