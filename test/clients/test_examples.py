@@ -1,10 +1,12 @@
 """Starts each example that needs no Spark, and checks its dashboard."""
 
 import json
+import re
 import shlex
 
 from conftest import until
 from example_runs import started
+from video import frames
 
 
 def test_shop_metrics():
@@ -61,3 +63,11 @@ def test_large_orders():
         assert "RetryAttemptsExhausted" in example.output and '"batchSize": 1,' in example.output
         example.inspect("large-orders")
         until(lambda: "Di spent 700" in example.shell("runnel function logs review"))
+
+
+def test_cameras():
+    with started("cameras") as example:
+        assert re.findall(r"^[\d:]{8} (\w+)$", example.output, re.MULTILINE) == ["still", "motion", "still"] * 2
+        work = example.env.parent
+        assert frames(work / "door.mp4") == frames(work / "door.mkv") * 2
+        assert example.inspect("cameras").strip().endswith(".m3u8")
