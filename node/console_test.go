@@ -231,7 +231,7 @@ func TestConsoleServesOnlyListedReads(t *testing.T) {
 	u.want(read("iam/ListRoles", "Action=DeleteRole&Version=2010-05-08&RoleName=r"), "DeleteRole instead of ListRoles")
 	u.want(read("lambda/GetFunction?FunctionName=f/policy", ""), "FunctionName must")
 	u.want(read("lambda/DownloadFunctionCode?function=f", ""), "The link is invalid")
-	for _, path := range []string{"sts/AssumeRole", "iam/CreateRole", "cloudformation/GetTemplate"} {
+	for _, path := range []string{"sts/AssumeRole", "iam/CreateRole", "cloudformation/GetTemplate", "kinesisvideo/DeleteStream"} {
 		u.want(read(path, ""), "serves only")
 	}
 }

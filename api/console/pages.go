@@ -21,9 +21,10 @@ const indexFile = "index.html"
 // pagePolicy is two content security policies, and a resource must pass both. The first limits the page
 // to its origin. That origin also serves users' S3 objects, so the second limits it to Path; it names no
 // host, which a proxy may change. The nonce is for the style element that the SQL editor creates.
+// The video player fetches HLS sessions from /_video/, and plays them through a blob: URL.
 const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self' 'nonce-%[1]s'; img-src 'self' data: blob:; font-src 'self'; " +
-	"connect-src 'self'; worker-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none', " +
-	"script-src *:*" + Path + "; style-src *:*" + Path + " 'nonce-%[1]s'; connect-src *:*" + Path
+	"connect-src 'self'; media-src blob:; worker-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none', " +
+	"script-src *:*" + Path + "; style-src *:*" + Path + " 'nonce-%[1]s'; connect-src *:*" + Path + " *:*/_video/"
 
 // contentTypes replaces package mime, whose results depend on the machine.
 var contentTypes = map[string]string{

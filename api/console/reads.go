@@ -16,13 +16,14 @@ import (
 var reads = map[string][]string{
 	"cloudformation": {"DescribeStackEvents", "DescribeStacks", "ListStackResources", "ListStacks"},
 	"iam":            {"GetPolicy", "GetPolicyVersion", "GetRole", "GetRolePolicy", "ListAttachedRolePolicies", "ListRolePolicies", "ListRoles"},
+	"kinesisvideo":   {"DescribeStream", "GetClip", "GetHLSStreamingSessionURL", "ListFragments", "ListStreams"},
 	"lambda":         {"DownloadFunctionCode", "GetFunction"},
 }
 
 var functionName = regexp.MustCompile(`^[\w-]+$`)
 
 // serveRead serves aws/SERVICE/OPERATION if it is one of reads, and reports whether it is. The body is
-// a form of the Query protocol, but Lambda's operations take their parameters in the URL.
+// a form of the Query protocol, or JSON for video streams. Lambda's operations take their parameters in the URL.
 func (h *handler) serveRead(w http.ResponseWriter, r *http.Request, s auth.Session) bool {
 	service, operation, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Path+"aws/"), "/")
 	if !slices.Contains(reads[service], operation) {
@@ -39,6 +40,9 @@ func (h *handler) serveRead(w http.ResponseWriter, r *http.Request, s auth.Sessi
 		"X-Amz-Date":    {"20000101T000000Z"},
 	}
 	switch name := r.URL.Query().Get("FunctionName"); {
+	case service == "kinesisvideo":
+		call.Header.Set("Content-Type", "application/json")
+		call.URL.Path += strings.ToLower(operation[:1]) + operation[1:]
 	case service != "lambda":
 		call.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	case operation == "DownloadFunctionCode": // the content security policy keeps pages from following the link of GetFunction

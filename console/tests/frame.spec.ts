@@ -62,6 +62,7 @@ test("every section fits a narrow screen", async ({ page }) => {
     "Streams",
     "Records",
     "Consumers",
+    "Video",
     "SQL",
     "Delivery",
     "Buckets",

@@ -19,6 +19,7 @@ test("says which services are disabled, and shows streams without them", async (
   await page.getByRole("link", { name: "Query", exact: true }).first().click();
   await expect(main).toContainText("Add queries to --services");
   for (const [name, text] of Object.entries({
+    Video: "Add video to",
     Stacks: "Add stacks to",
     Logs: "Add logs to",
     Alarms: "Add metrics to",

@@ -11,6 +11,7 @@ import { listJobs } from "../pages/jobs/api";
 import { listGroups } from "../pages/logs/api";
 import { listRoles } from "../pages/roles/api";
 import { isDeleted, listStacks } from "../pages/stacks/api";
+import { listVideoStreams } from "../pages/video/api";
 import { listWorkflows } from "../pages/workflows/api";
 import type { IconName } from "../ui";
 import { links } from "./router";
@@ -49,6 +50,9 @@ export async function listDestinations(signal: AbortSignal) {
     })),
     list("Queue", "queues", links.queue, async () => ({
       items: (await client(QueueService).listQueues({ region: region() }, { signal })).queues,
+    })),
+    list("Video stream", "video", links.video, async () => ({
+      items: (await listVideoStreams(signal)).map((stream) => stream.StreamName),
     })),
     list("Function", "functions", links.function, async (after) => {
       const { functions, next } = await client(FunctionService).listFunctions({ region: region(), after }, { signal });

@@ -52,6 +52,7 @@ export const links = {
   records: (name: string) => path(["streams", name, "records"]),
   consumers: (stream?: string) => path(["consumers"], { stream }),
   queue: (name: string) => path(["queues", name]),
+  video: (name: string) => path(["video", name]),
   // Versions and aliases share the page of their function.
   function: (name: string) => path(["functions", name.replace(/:.*/, "")]),
   delivery: (name: string) => path(["delivery", name]),

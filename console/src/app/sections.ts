@@ -18,6 +18,7 @@ export const sections: Section[] = [
   { id: "records", label: "Records", icon: "records", service: "browse" },
   { id: "consumers", label: "Consumers", icon: "consumers" },
   { id: "queues", label: "Queues", icon: "queues", service: "queues" },
+  { id: "video", label: "Video", icon: "video", service: "video" },
   { id: "sql", label: "SQL", icon: "sql", heading: "Process", service: "sql" },
   { id: "functions", label: "Functions", icon: "functions", service: "functions" },
   { id: "delivery", label: "Delivery", icon: "delivery", service: "delivery" },

@@ -7,6 +7,7 @@ const paths = {
   records: "M2 4h1M6 4h8M2 8h1M6 8h5M2 12h1M6 12h7",
   consumers: "M2 8h12M2 8c6 0 3-5 9-5h3M2 8c6 0 3 5 9 5h3",
   queues: "M2 4v8M5 4v8M8 4h6v8H8z",
+  video: "M1.5 4h9v8h-9zM10.5 7l4-2.5v7l-4-2.5",
   functions: "M3.5 2.5H6l5 11h2.5M7.8 6.5 3 13.5",
   sql: "M5 4.5 1.5 8 5 11.5M11 4.5 14.5 8 11 11.5M9 3 7 13",
   delivery: "M1.5 8H10M7 5l3 3-3 3M10 2.5h4v11h-4",

@@ -67,6 +67,7 @@ const pages: Record<string, (id: string) => string> = {
   "AWS::KinesisAnalytics::Application": links.application,
   "AWS::KinesisAnalyticsV2::Application": links.application,
   "AWS::KinesisFirehose::DeliveryStream": links.delivery,
+  "AWS::KinesisVideo::Stream": links.video,
   "AWS::KMS::Key": (id) => links.kmsKey(plainName(id)),
   "AWS::Lambda::Function": links.function,
   "AWS::Logs::LogGroup": links.logGroup,

@@ -1,0 +1,86 @@
+import { useRef } from "preact/hooks";
+import { useQuery } from "../../api";
+import { download, fmt, toast } from "../../ui";
+import { list, post } from "./api";
+
+export const minute = 60_000;
+
+/** A stream, and which of its fragments' two timestamps to use. */
+export interface Source {
+  name: string;
+  clock: "Producer" | "Server";
+}
+
+/** A range of time in Unix milliseconds, without its end. */
+export interface Span {
+  from: number;
+  to: number;
+}
+
+type Fragment = Record<`${Source["clock"]}Timestamp` | "FragmentLengthInMilliseconds" | "FragmentSizeInBytes", number>;
+
+export const minuteFrom = (from: number): Span => ({ from, to: from + minute });
+
+export const selector = ({ clock }: Source, span?: Span) => ({
+  FragmentSelectorType: `${clock.toUpperCase()}_TIMESTAMP`,
+  TimestampRange: span && { StartTimestamp: Math.max(span.from, 0) / 1000, EndTimestamp: (span.to - 1) / 1000 },
+});
+
+/** Lists the fragments that overlap a span. The API selects them by their start. */
+async function listFragments(source: Source, span: Span, signal?: AbortSignal) {
+  const input = { StreamName: source.name, FragmentSelector: selector(source, { ...span, from: span.from - 20_000 }) };
+  const fragments = (await list<Fragment>("ListFragments", "Fragments", input, signal)).map((fragment) => {
+    const from = Math.round(fragment[`${source.clock}Timestamp`] * 1000);
+    return { from, to: from + fragment.FragmentLengthInMilliseconds, bytes: fragment.FragmentSizeInBytes };
+  });
+  return fragments.filter(({ to }) => to > span.from);
+}
+
+/** Returns the minute from a time, extended to the start of the fragment that contains that time. */
+export async function findMinute(source: Source, at: number, signal?: AbortSignal) {
+  const span = minuteFrom(at);
+  const fragments = await listFragments(source, span, signal);
+  return { ...span, from: Math.min(at, ...fragments.map(({ from }) => from)), fragments };
+}
+
+/** Sorts spans, and joins those that are at most a second apart. */
+function join(spans: Span[]) {
+  const joined: Span[] = [];
+  for (const { from, to } of spans.toSorted((a, b) => a.from - b.from)) {
+    const last = joined.at(-1);
+    if (last && from <= last.to + 1000) last.to = Math.max(last.to, to);
+    else joined.push({ from, to });
+  }
+  return joined;
+}
+
+/** Polls the parts of a view that have video. Without an end, the view follows the present. */
+export function useRecordings(source: Source, length: number, end?: number) {
+  const key = [source.name, source.clock, length, end].join();
+  const known = useRef({ key, expires: 0, spans: [] as Span[] });
+  async function load(signal: AbortSignal) {
+    const now = Date.now();
+    const view = { from: (end ?? now) - length, to: end ?? now };
+    // Most polls list only the newest fragments. One each minute also finds late and expired ones.
+    const fresh = known.current.key === key && now < known.current.expires;
+    const old = fresh ? known.current : { key, expires: now + minute, spans: [] };
+    const from = Math.min(old.spans.at(-1)?.to ?? view.from, view.to);
+    const found = await listFragments(source, { from, to: view.to }, signal);
+    const spans = join([...old.spans, ...found]).filter((span) => span.to > view.from);
+    known.current = { ...old, spans };
+    return { view, spans };
+  }
+  return useQuery(load, [key], { every: 2000 });
+}
+
+/** Downloads a minute as MP4. It checks the limits first, because GetClip silently drops what exceeds them. */
+export async function saveClip(source: Source, at: number) {
+  const { fragments, ...span } = await findMinute(source, at);
+  const tooLarge = fragments.length > 200 || fragments.reduce((sum, f) => sum + f.bytes, 0) > 100e6;
+  if (tooLarge)
+    throw new Error("This minute exceeds a clip's 200 fragments or 100 MB. Save less with runnel video clip.");
+  const clip = await post("GetClip", { StreamName: source.name, ClipFragmentSelector: selector(source, span) });
+  download(`${source.name}-${fmt.dateTime(span.from).replace(/\D/g, "-")}.mp4`, await clip.blob());
+  if (Number(clip.headers.get("X-Runnel-Whole-Fragments")) < fragments.length)
+    toast("The clip lacks the frames before its first key frame. Choose an earlier start to include them.");
+}
