@@ -23,8 +23,8 @@ func (c *cluster) camera(t *testing.T) videotest.Camera {
 func populateVideo(t *testing.T, c *cluster) {
 	door := c.camera(t)
 	door.Call("createStream", `"DataRetentionInHours":87600,"KmsKeyId":"alias/aws/kinesisvideo","Tags":{"floor":"1"}`)
-	door.Record(0, 1)
-	door.Record(60, 61) // the gap closes a page of the index
+	door.Record(60, 61)
+	door.Record(0, 1) // going back closes a page of the index
 }
 
 func describeVideo(t *testing.T, c *cluster, all map[string]string) {

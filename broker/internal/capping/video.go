@@ -2,6 +2,7 @@ package capping
 
 import (
 	"context"
+	"time"
 
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
@@ -11,46 +12,59 @@ import (
 
 // horizonCall is Service.Horizon for one group.
 type horizonCall struct {
-	Group     uint32          `json:"Group"`
-	Stream    stream.StreamID `json:"Stream"`
-	RaiseToMs int64           `json:"RaiseToMs"`
+	Group  uint32          `json:"Group"`
+	Stream stream.StreamID `json:"Stream"`
+	KeepMs int64           `json:"KeepMs"`
+	Commit bool            `json:"Commit"`
 }
 
-var callHorizon = cluster.Call[horizonCall, int64]{Name: "group.horizon", Idempotent: true}
+// Horizon is in the time of a shard's leader, which also stamps its records.
+type Horizon struct {
+	BeforeMs int64 `json:"BeforeMs"` // records that arrived earlier have expired
+	NowMs    int64 `json:"NowMs"`
+}
+
+var callHorizon = cluster.Call[horizonCall, Horizon]{Name: "group.horizon", Idempotent: true}
 
 // VideoStores returns the names of the streams that hold video, as far as this node knows.
 func (svc *Service) VideoStores() []string { return svc.names(logstore.IsVideo) }
 
-// Horizon asks the leaders of a stream for the arrival time before which its records have expired, by
-// retention or by a cap. Unless raiseToMs is 0, it first expires the records that arrived before that time.
-func (svc *Service) Horizon(ctx context.Context, id stream.ShardID, raiseToMs int64) (horizonMs int64, _ error) {
+// Horizon asks the leaders of a shard which records have expired: by retention, by a cap or, unless keep
+// is 0, because they are older than that. With commit, the result is permanent, and a leader that doubts
+// its clock leaves the retention out of it.
+func (svc *Service) Horizon(ctx context.Context, id stream.ShardID, keep time.Duration, commit bool) (h Horizon, _ error) {
 	r, err := svc.groups.ShardByID(ctx, id)
 	if err != nil {
-		return 0, err
+		return h, err
 	}
 	for _, group := range r.Shard.Groups() {
-		ms, err := cluster.AtLeader(ctx, svc.cluster, group, callHorizon, horizonCall{group, id.Stream, raiseToMs})
+		part, err := cluster.AtLeader(ctx, svc.cluster, group, callHorizon, horizonCall{group, id.Stream, keep.Milliseconds(), commit})
 		if err != nil {
-			return 0, err
+			return h, err
 		}
-		horizonMs = max(horizonMs, ms)
+		if h.BeforeMs = max(h.BeforeMs, part.BeforeMs); group == r.Shard.Group {
+			h.NowMs = part.NowMs
+		}
 	}
-	return horizonMs, nil
+	return h, nil
 }
 
-func (svc *Service) handleHorizon(ctx context.Context, c horizonCall) (ms int64, err error) {
+func (svc *Service) handleHorizon(ctx context.Context, c horizonCall) (h Horizon, err error) {
 	g := svc.replica(c.Group)
 	if g == nil || !g.Coalescer.Serving() {
-		return 0, cluster.ErrNoLeader
+		return h, cluster.ErrNoLeader
 	}
-	var nowMs, lastMs int64
-	if g.MayExpire() { // the caller deletes rows by the result, so it must not stem from a doubtful clock
-		nowMs = g.Coalescer.ExpiryMs()
+	var s shardlog.ShardState
+	g.Machine.EachShardOf(c.Stream, func(only shardlog.ShardState) { s = only })
+	h.NowMs, h.BeforeMs = g.Coalescer.ExpiryMs(), s.FloorMs
+	if s.RetentionHours > 0 && (!c.Commit || g.MayExpire()) {
+		h.BeforeMs = s.HorizonMs(h.NowMs)
 	}
-	g.Machine.EachShardOf(c.Stream, func(s shardlog.ShardState) { ms, lastMs = s.HorizonMs(nowMs), s.LastArrivalMs })
-	if beforeMs := min(c.RaiseToMs, lastMs+1); beforeMs > ms {
-		ms = beforeMs
-		_, err = g.Coalescer.Do(ctx, shardlog.Expire{Stream: c.Stream, BeforeMs: ms})
+	// Stopping at the last record keeps a wrong clock from hiding later ones.
+	if beforeMs := min(h.NowMs-c.KeepMs, s.LastArrivalMs+1); c.KeepMs > 0 && c.KeepMs < s.RetentionMs() && beforeMs > h.BeforeMs {
+		if h.BeforeMs = beforeMs; c.Commit {
+			_, err = g.Coalescer.Do(ctx, shardlog.Expire{Stream: c.Stream, BeforeMs: beforeMs})
+		}
 	}
-	return ms, err
+	return h, err
 }

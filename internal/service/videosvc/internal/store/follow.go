@@ -28,9 +28,6 @@ func (s *Store) Follow(ctx context.Context, v *Stream, after uint64) (found []Fr
 			}
 			return err
 		})
-		if err == ErrDeleted {
-			s.commits.wake(v.ID) // frees the channel
-		}
 		if err != nil || len(found) > 0 {
 			return found, err
 		}
@@ -83,6 +80,15 @@ func (n *notifier) wake(ids ...string) {
 			delete(n.waiting, id)
 		}
 	}
+}
+
+func (n *notifier) wakeAll() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, changed := range n.waiting {
+		close(changed)
+	}
+	clear(n.waiting)
 }
 
 // announce does not block. Each peer has one call in flight, so a dead one delays no other.

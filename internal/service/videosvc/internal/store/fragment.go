@@ -13,7 +13,7 @@ const (
 	numbersPerMs = 1000
 )
 
-var errCorrupt = stream.Errorf(stream.CodeCorrupt, "The index of the video stream is corrupt, or was written by a newer release.")
+var errCorrupt = stream.Errorf(stream.CodeCorrupt, "Data of the video stream is corrupt, or was written by a newer release.")
 
 // Media is what an uploader says about a fragment, so that playlists need no payloads.
 type Media struct {
@@ -43,7 +43,7 @@ type Fragment struct {
 // Clock selects one of a fragment's times.
 type Clock uint8
 
-// The values are stored in keys.
+// Server time is that of the shard's leader, by which records also expire.
 const (
 	ServerTime Clock = iota
 	ProducerTime
@@ -59,8 +59,6 @@ func (f Fragment) TimeMs(by Clock) int64 {
 	}
 	return f.ServerMs()
 }
-
-func (f Fragment) endMs(by Clock) int64 { return f.TimeMs(by) + f.DurationMs }
 
 // fields is a Fragment in the stored order.
 type fields [15]int64

@@ -14,12 +14,9 @@ import (
 
 const (
 	pageFragments = 128
-	// pageMs bounds the time that a page covers, and so how far before its range a search must begin.
-	pageMs = 10 * 60 * 1000
+	// pageMs bounds the producer time that a page covers, and so how far before its range a search must begin.
+	pageMs = 20 * 60 * 1000
 )
-
-// gapMs is the longest pause that is not a gap, by Clock. Server times also have the network's jitter.
-var gapMs = [...]int64{ServerTime: 3000, ProducerTime: 1000}
 
 // The revision of the fence identifies the newest upload. It is a row of its own, so that a new upload
 // need not win a race against the commits of a busy one.
@@ -29,26 +26,18 @@ func indexOf(id string) kv.Partition { return Partition + "/" + kv.Partition(id)
 
 func pageKey(newest uint64) []byte { return binary.BigEndian.AppendUint64([]byte{'p'}, newest) }
 
-func summaryKey(by Clock, fromMs int64, newest uint64) []byte {
-	key := binary.BigEndian.AppendUint64([]byte{'s', byte(by)}, uint64(max(fromMs, 0)))
+func summaryKey(fromMs int64, newest uint64) []byte {
+	key := binary.BigEndian.AppendUint64([]byte{'s'}, uint64(max(fromMs, 0)))
 	return binary.BigEndian.AppendUint64(key, newest)
 }
 
-// keys returns the key of a closed page, and those of its two summaries.
+// keys returns the keys of a closed page and of its summary, which is its first and last fragment.
 func (p page) keys() [][]byte {
-	n := p.newest().Number
-	return [][]byte{pageKey(n), summaryKey(ServerTime, p[0].ServerMs(), n), summaryKey(ProducerTime, p[0].ProducerMs, n)}
+	return [][]byte{pageKey(p.newest().Number), summaryKey(p[0].ProducerMs, p.newest().Number)}
 }
 
-// accepts reports whether f continues a page. A page has no gap, so its first and last fragment summarize it.
 func (p page) accepts(f Fragment) bool {
-	for by := range Clock(len(gapMs)) {
-		ms := f.TimeMs(by)
-		if ms < p.newest().TimeMs(by) || ms > p.newest().endMs(by)+gapMs[by] || f.endMs(by) > p[0].TimeMs(by)+pageMs {
-			return false
-		}
-	}
-	return len(p) < pageFragments
+	return len(p) < pageFragments && f.ProducerMs >= p.newest().ProducerMs && f.ProducerMs-p[0].ProducerMs <= pageMs
 }
 
 // head is the row that every commit replaces.
@@ -84,7 +73,7 @@ func (h *head) add(txn *kv.Txn, f *Fragment) {
 	if p := h.open; len(p) > 0 {
 		if f.Ordinal = p.newest().Ordinal + 1; !p.accepts(*f) {
 			keys, summary := p.keys(), page{p[0], p.newest()}.encode()
-			txn.Put = append(txn.Put, kv.Put{Key: keys[0], Value: p.encode()}, kv.Put{Key: keys[1], Value: summary}, kv.Put{Key: keys[2], Value: summary})
+			txn.Put = append(txn.Put, kv.Put{Key: keys[0], Value: p.encode()}, kv.Put{Key: keys[1], Value: summary})
 			h.open = nil
 		}
 	}
@@ -113,8 +102,8 @@ func (s *Store) index(ctx context.Context, v *Stream) (*index, error) {
 		x.open = nil
 		return x, err
 	}
-	x.horizonMs, err = s.env.Broker.Caps().Horizon(ctx, shard, 0)
-	x.horizonMs = max(x.horizonMs, v.horizonMs(s.env.Now()))
+	horizon, err := s.env.Broker.Caps().Horizon(ctx, shard, v.retention(), false)
+	x.horizonMs = horizon.BeforeMs
 	if err == nil && x.cluster != restorehold.Cluster(s.env) {
 		if err = s.adopt(ctx, x, shard); isConflict(err) {
 			return s.index(ctx, v)

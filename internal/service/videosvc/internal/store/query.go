@@ -55,7 +55,7 @@ func (x *index) byNumber(ctx context.Context, q Query) (found []Fragment, _ erro
 
 // byProducer merges pages, because those of different uploads can overlap.
 func (x *index) byProducer(ctx context.Context, q Query) (found []Fragment, _ error) {
-	for summary, err := range x.summaries(ctx, ProducerTime, q.FromMs, q.ToMs) {
+	for summary, err := range x.summaries(ctx, q.FromMs, q.ToMs) {
 		if err != nil || len(found) == q.Limit && compareProducer(summary[0], found[q.Limit-1]) > 0 {
 			return found, err
 		}
@@ -80,21 +80,21 @@ func compareProducer(a, b Fragment) int {
 
 // summaries yields the summaries of the unexpired pages that touch a range, in the order of their starts.
 // The open page is its own summary.
-func (x *index) summaries(ctx context.Context, by Clock, fromMs, toMs int64) iter.Seq2[page, error] {
+func (x *index) summaries(ctx context.Context, fromMs, toMs int64) iter.Seq2[page, error] {
 	touches := func(p page) bool {
-		return !x.expired(p.newest()) && p[0].TimeMs(by) <= toMs && max(p.newest().TimeMs(by), p.newest().endMs(by)) >= fromMs
+		return !x.expired(p.newest()) && p[0].ProducerMs <= toMs && p.newest().ProducerMs >= fromMs
 	}
 	return func(yield func(page, error) bool) {
 		if len(x.open) == 0 {
 			return
 		}
 		openIsDue := touches(x.open)
-		for p, err := range x.scan(ctx, summaryKey(by, max(fromMs, 0)-pageMs, 0), summaryKey(by, toMs, math.MaxUint64), false) {
+		for p, err := range x.scan(ctx, summaryKey(max(fromMs, 0)-pageMs, 0), summaryKey(toMs, math.MaxUint64), false) {
 			if err != nil {
 				yield(nil, err)
 				return
 			}
-			if openIsDue && x.open[0].TimeMs(by) < p[0].TimeMs(by) {
+			if openIsDue && x.open[0].ProducerMs < p[0].ProducerMs {
 				if openIsDue = false; !yield(x.open, nil) {
 					return
 				}
@@ -150,44 +150,4 @@ func (s *Store) Latest(ctx context.Context, v *Stream, n int) ([]Fragment, error
 	}
 	slices.Reverse(pages)
 	return slices.DeleteFunc(slices.Concat(pages...)[max(count-n, 0):], x.expired), nil
-}
-
-// Span is a time during which a stream has recorded without a gap.
-type Span struct{ FromMs, ToMs int64 }
-
-// Spans returns the first spans of a range, up to limit, cut to that range.
-func (s *Store) Spans(ctx context.Context, v *Stream, by Clock, fromMs, toMs int64, limit int) (spans []Span, _ error) {
-	x, err := s.index(ctx, v)
-	if err != nil {
-		return nil, err
-	}
-	for p, err := range x.summaries(ctx, by, fromMs, toMs) {
-		if err == nil && len(spans) > limit && p[0].TimeMs(by) >= spans[limit].FromMs {
-			break
-		}
-		if err == nil && x.expired(p[0]) {
-			p, err = x.load(ctx, p)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if len(p) > 0 && p[0].TimeMs(by) <= toMs {
-			spans = addSpan(spans, Span{max(p[0].TimeMs(by), fromMs), min(p.newest().endMs(by), toMs)}, gapMs[by])
-		}
-	}
-	return spans[:min(len(spans), limit)], nil
-}
-
-// addSpan merges a span into sorted ones. It usually belongs at their end, but a partly expired page
-// starts later than its summary says.
-func addSpan(spans []Span, s Span, gapMs int64) []Span {
-	end := len(spans)
-	for end > 0 && spans[end-1].FromMs > s.ToMs+gapMs {
-		end--
-	}
-	start := end
-	for ; start > 0 && spans[start-1].ToMs+gapMs >= s.FromMs; start-- {
-		s = Span{min(s.FromMs, spans[start-1].FromMs), max(s.ToMs, spans[start-1].ToMs)}
-	}
-	return slices.Replace(spans, start, end, s)
 }

@@ -29,8 +29,6 @@ func TestQueriesMatchAFullScan(t *testing.T) {
 			q := Query{By: by, FromMs: all[i].TimeMs(by), ToMs: all[i].TimeMs(by) + random.Int64N(900_000), Limit: 20 + random.IntN(200)}
 			sorted := slices.Clone(all)
 			sorting.Stable(sorted, func(a, b Fragment) int { return cmp.Compare(a.TimeMs(by), b.TimeMs(by)) })
-			spans := spansOf(sorted, q)
-			f.equal("spans", must(f.Spans(f.ctx, f.v, by, q.FromMs, q.ToMs, 3)), spans[:min(3, len(spans))])
 			sorted = slices.DeleteFunc(sorted, func(a Fragment) bool { return a.TimeMs(by) < q.FromMs || a.TimeMs(by) > q.ToMs })
 			for want := range slices.Chunk(page(sorted), q.Limit) {
 				f.equal(fmt.Sprint(q), slices.Equal(must(f.List(f.ctx, f.v, q)), want), true)
@@ -43,17 +41,6 @@ func TestQueriesMatchAFullScan(t *testing.T) {
 			f.equal("unknown number", err, ErrGone)
 		}
 	})
-}
-
-func spansOf(sorted []Fragment, q Query) (spans []Span) {
-	for _, f := range sorted {
-		if n := len(spans); n > 0 && f.TimeMs(q.By) <= spans[n-1].ToMs+gapMs[q.By] && f.TimeMs(q.By) <= q.ToMs {
-			spans[n-1].ToMs = min(f.endMs(q.By), q.ToMs)
-		} else if f.TimeMs(q.By) >= q.FromMs && f.TimeMs(q.By) <= q.ToMs {
-			spans = append(spans, Span{f.TimeMs(q.By), min(f.endMs(q.By), q.ToMs)})
-		}
-	}
-	return spans
 }
 
 func TestRestoredIndexDropsFragmentsWithoutRecords(t *testing.T) {

@@ -30,7 +30,8 @@ func (h recordHeader) append(b []byte) []byte {
 // reader reads the payload of a fragment.
 type reader struct {
 	ctx      context.Context
-	broker   *broker.Broker
+	store    *Store
+	stream   *Stream
 	fragment Fragment
 	at       broker.Place
 	want     recordHeader
@@ -44,7 +45,10 @@ func (s *Store) Open(ctx context.Context, v *Stream, f Fragment) (io.Reader, err
 	if !ok {
 		return nil, cmp.Or(err, ErrDeleted)
 	}
-	r := &reader{ctx: ctx, broker: s.env.Broker, fragment: f, at: broker.Place{Shard: shard, Next: f.first}, want: recordHeader{number: f.Number}}
+	r := &reader{ctx: ctx, store: s, stream: v, fragment: f, at: broker.Place{Shard: shard, Next: f.first}, want: recordHeader{number: f.Number}}
+	if _, lost := s.lost.Load(r.at); lost {
+		return nil, ErrGone
+	}
 	if err := r.fill(); err != nil && err != io.EOF {
 		return nil, err
 	}
@@ -63,28 +67,41 @@ func (r *reader) fill() (err error) {
 }
 
 func (r *reader) fetch(ctx context.Context) error {
-	part, err := r.broker.ReadShard(ctx, r.at, 0, int(min(r.fragment.Size-int64(r.want.offset)+1024, ReadBytes/2)))
+	part, err := r.store.env.Broker.ReadShard(ctx, r.at, 0, int(min(r.fragment.Size-int64(r.want.offset)+1024, ReadBytes/2)))
 	switch {
 	case err != nil:
 		return orDeleted(err)
 	case len(part.Blocks) == 0 && part.Stale:
 		return errStale
 	case len(part.Blocks) == 0 && part.Next <= r.at.Next, r.at.Next > r.fragment.last:
+		r.reportLoss(ctx)
 		return ErrGone
 	}
 	for stamp, record := range (stream.ReadResult{Shard: part.Shard, Blocks: part.Blocks}).Records() {
 		data := varint.NewReader(record.Data)
 		version, header := data.Byte(), recordHeader{data.Uint64(), data.Uint64(), data.Uint64()}
+		if version != formatVersion || data.Failed() {
+			return errCorrupt
+		}
 		if stamp.Sequence.Position == r.fragment.first {
 			r.want.upload = header.upload
 		}
-		if version == formatVersion && header == r.want && data.Len() > 0 {
+		if header == r.want && data.Len() > 0 {
 			r.want.offset += uint64(data.Len())
 			r.pieces = append(r.pieces, data.Rest())
 		}
 	}
 	r.at.Next = part.Next
 	return nil
+}
+
+// reportLoss handles a record that is missing although it has not expired, as after an accepted loss.
+// Later readers get ErrGone before the first byte, so one that resumes gets past the fragment.
+func (r *reader) reportLoss(ctx context.Context) {
+	if _, err := r.store.Find(ctx, r.stream, r.fragment.Number); err == nil {
+		r.store.lost.Store(broker.Place{Shard: r.at.Shard, Next: r.fragment.first}, true)
+		r.store.env.Logger.Warn("a video fragment has lost a record; readers skip it", "stream", r.stream.ARN(), "fragment", r.fragment.Number)
+	}
 }
 
 func (r *reader) Read(p []byte) (int, error) {

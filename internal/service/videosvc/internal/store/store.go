@@ -11,6 +11,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
@@ -35,7 +36,7 @@ const (
 	liveBuffer = 5 * time.Minute // what a stream without retention keeps, as on AWS
 )
 
-// Errors that callers tell apart with errors.Is.
+// Callers compare these with ==, because errors.Is compares only the codes.
 var (
 	ErrVersion error = stream.Errorf(stream.CodeInvalidArgument, "The video stream has another version. DescribeStream returns the current one.")
 	ErrDeleted error = stream.Errorf(stream.CodeNotFound, "The video stream has been deleted.")
@@ -55,8 +56,6 @@ type Stream struct {
 	KeyID          string            `json:"keyId,omitempty"` // without one, fragments are not encrypted
 	RetentionHours int               `json:"retentionHours,omitempty"`
 	Tags           map[string]string `json:"tags,omitempty"`
-	// FloorMs is the horizon at the last update, so that a longer retention revives nothing.
-	FloorMs int64 `json:"floorMs,omitempty"`
 }
 
 // ARN returns the stream's ARN, which ends in its creation time.
@@ -64,9 +63,8 @@ func (v *Stream) ARN() string {
 	return awsarn.New("kinesisvideo", v.Realm, fmt.Sprintf("stream/%s/%d", v.Name, v.CreatedMs))
 }
 
-// horizonMs returns the server time before which the retention hides fragments.
-func (v *Stream) horizonMs(now time.Time) int64 {
-	return max(v.FloorMs, now.Add(-cmp.Or(time.Duration(v.RetentionHours)*time.Hour, liveBuffer)).UnixMilli())
+func (v *Stream) retention() time.Duration {
+	return cmp.Or(time.Duration(v.RetentionHours)*time.Hour, liveBuffer)
 }
 
 func checkRetention(_ context.Context, _ *kv.Txn, v *Stream) error {
@@ -84,6 +82,7 @@ type Store struct {
 	env     *service.Env
 	writes  *memory.Share
 	commits *notifier
+	lost    sync.Map // has the broker.Place of each unexpired fragment in which a reader has missed a record
 }
 
 // New returns the store of a node, and writes nothing.
@@ -113,7 +112,7 @@ func (s *Store) Create(ctx context.Context, v Stream) (*Stream, error) {
 	if _, err := s.Streams.Create(ctx, v.Realm, v.Name, &v); err != nil {
 		return nil, err
 	}
-	// This is where an unusable key shows. After a passing failure, the first upload completes the stream.
+	// This also checks the key. After a transient failure, the first upload completes the stream.
 	if err := s.prepare(ctx, &v); err != nil && !stream.CodeOf(err).Retryable() {
 		return nil, cmp.Or(s.Delete(ctx, &v, ""), err)
 	}
@@ -123,23 +122,29 @@ func (s *Store) Create(ctx context.Context, v Stream) (*Stream, error) {
 // prepare returns when the hidden stream exists and, if there is a key, accepts only encrypted records.
 func (s *Store) prepare(ctx context.Context, v *Stream) error {
 	hidden := s.hidden(v)
-	_, err := hidden.Open(ctx)
-	for err == nil && v.KeyID != "" {
-		var info stream.StreamInfo
-		switch info, err = s.env.Broker.Lookup(hidden.Name); {
-		case err != nil:
-			return ErrDeleted
-		case info.Status != stream.StatusActive:
-			err = retry.Wait(ctx, 20*time.Millisecond)
-		case info.KeyID != "":
-			return nil
-		default:
-			if err := s.env.Broker.StartEncryption(ctx, hidden.Name, v.KeyID); stream.CodeOf(err) != stream.CodeInUse {
-				return err
-			}
-		}
+	if _, err := hidden.Open(ctx); err != nil || v.KeyID == "" {
+		return err
+	}
+	if info, err := s.awaitActive(ctx, v); err != nil || info.KeyID != "" {
+		return err
+	}
+	err := s.env.Broker.StartEncryption(ctx, hidden.Name, v.KeyID)
+	if stream.CodeOf(err) == stream.CodeInUse {
+		return stream.Wrap(stream.CodeUnavailable, err, "The video stream is not ready yet.")
 	}
 	return err
+}
+
+// awaitActive waits until the last change of the hidden stream is complete.
+func (s *Store) awaitActive(ctx context.Context, v *Stream) (stream.StreamInfo, error) {
+	name := s.hidden(v).Name
+	info, err := s.env.Broker.Latest(ctx, name)
+	for err == nil && info.Status != stream.StatusActive {
+		if err = retry.Wait(ctx, 20*time.Millisecond); err == nil {
+			info, err = s.env.Broker.Lookup(name)
+		}
+	}
+	return info, orDeleted(err)
 }
 
 // current reads a stream again.
@@ -167,13 +172,25 @@ func (s *Store) Update(ctx context.Context, v *Stream, version string, edit func
 		if err := v.checkSame(stored, version); err != nil {
 			return err
 		}
-		stored.Version, stored.FloorMs = rand.Text(), stored.horizonMs(s.env.Now())
-		return edit(stored)
+		old := stored.retention()
+		stored.Version = rand.Text()
+		if err := edit(stored); err != nil || stored.retention() <= old {
+			return err
+		}
+		_, err := s.expire(ctx, stored, old) // so that the longer retention revives nothing
+		return err
 	})
-	if err == nil {
-		_ = s.reconcile(ctx, updated) // sweep tries again
+	if err != nil {
+		return err
 	}
-	return err
+	// The update has happened, and a caller that repeated it would change the retention twice. sweep tries again.
+	_ = withRetries(ctx, func(ctx context.Context) error {
+		if _, err := s.awaitActive(ctx, updated); err != nil {
+			return err
+		}
+		return s.reconcile(ctx, updated)
+	})
+	return nil
 }
 
 // Delete deletes a stream with its fragments. Unless version is "", the stream must have it.
@@ -198,14 +215,14 @@ func orDeleted(err error) error {
 
 // withRetries repeats an idempotent step for long enough to outlast an election.
 func withRetries(ctx context.Context, step func(context.Context) error) error {
-	const patience, patienceWhenFull = 20 * time.Second, 2 * time.Second
-	limited, cancel := context.WithTimeout(ctx, patience)
+	const timeout, timeoutWhenFull = 20 * time.Second, 2 * time.Second
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for attempt, began := 1, time.Now(); ; attempt++ {
 		err := step(limited)
 		code := stream.CodeOf(err)
 		// A cap can throttle until its next measurement. Waiting longer would only hold memory.
-		full := (code == stream.CodeThroughputExceeded || code == stream.CodeDiskFull) && time.Since(began) > patienceWhenFull
+		full := (code == stream.CodeThroughputExceeded || code == stream.CodeDiskFull) && time.Since(began) > timeoutWhenFull
 		again := code.Retryable() || isConflict(err) || errors.Is(err, context.DeadlineExceeded)
 		if full || !again || !retry.Sleep(limited, retry.Backoff(10*time.Millisecond, 250*time.Millisecond, attempt)) {
 			return err

@@ -172,7 +172,6 @@ func TestExpiryHidesWholeFragmentsForGood(t *testing.T) {
 		_, err := f.Open(f.ctx, f.v, old[0])
 		f.equal("expired records", err, ErrGone)
 		f.equal("rows", f.indexRows(), 2)
-		f.equal("spans", must(f.Spans(f.ctx, f.v, ProducerTime, 0, math.MaxInt64, 9)), []Span{{201_000, 203_000}})
 		f.equal("latest", must(f.Latest(f.ctx, f.v, 9)), kept)
 
 		time.Sleep(2 * time.Second) // no sweep sees these expire
@@ -206,5 +205,29 @@ func TestCaps(t *testing.T) {
 		f.equal("capped", f.visible(), all[3:])
 		f.setCap(caps.Cap{})
 		f.equal("without the cap", f.visible(), all[3:])
+	})
+}
+
+func TestWrongClockOfTheServingNodeHasNoEffect(t *testing.T) {
+	simulate(t, 0, func(f *fixture) {
+		for i, years := range []int{1, -1} {
+			f.env.Now = func() time.Time { return time.Now().AddDate(years, 0, 0) }
+			f.equal("age", time.Since(time.UnixMilli(f.upload(int64(i), 1, 10)[0].ServerMs())).Round(time.Second), "0s")
+			f.node.Must(errors.Join(f.sweep(f.ctx), f.setRetention(i+1), f.sweep(f.ctx)))
+			f.equal("visible", len(f.visible()), i+1)
+		}
+	})
+}
+
+func TestFragmentWithALostRecordFailsOnlyOneReaderMidway(t *testing.T) {
+	simulate(t, 1, func(f *fixture) {
+		var log bytes.Buffer
+		f.env.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		damaged := f.upload(0, 2, 100)[0]
+		damaged.Size++ // no record has this byte
+		_, midway := io.ReadAll(must(f.Open(f.ctx, f.v, damaged)))
+		_, atOnce := f.Open(f.ctx, f.v, damaged)
+		f.equal("errors", []error{midway, atOnce}, []error{ErrGone, ErrGone})
+		f.equal("log lines", strings.Count(log.String(), fmt.Sprint(damaged.Number)), 1)
 	})
 }

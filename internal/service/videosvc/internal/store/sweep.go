@@ -22,10 +22,10 @@ func (s *Store) Run(ctx context.Context) {
 
 // sweep removes what has expired, and completes interrupted deletions and changes of retention.
 func (s *Store) sweep(ctx context.Context) (failed error) {
+	s.commits.wakeAll() // frees the channels of deleted streams
 	if !(jobs.Owner{KV: s.env.KV, Service: supervise.Video}).Owns(Partition) {
 		return nil
 	}
-	now := s.env.Now() // before the rows are read, so that it precedes any change of retention that they lack
 	byID, listed := map[string]*Stream{}, map[stream.Realm]bool{}
 	for _, name := range s.env.Broker.Caps().VideoStores() {
 		if of := logstore.Realm(name); !listed[of] {
@@ -41,7 +41,7 @@ func (s *Store) sweep(ctx context.Context) (failed error) {
 		if v := byID[logstore.VideoID(name)]; v == nil {
 			failed = errors.Join(failed, s.remove(ctx, name))
 		} else {
-			failed = errors.Join(failed, s.reconcile(ctx, v), s.trim(ctx, v, now))
+			failed = errors.Join(failed, s.reconcile(ctx, v), s.trim(ctx, v))
 		}
 	}
 	return failed
@@ -62,17 +62,23 @@ func (s *Store) reconcile(ctx context.Context, v *Stream) error {
 	})
 }
 
-// trim deletes expired pages. It leaves the head alone, which belongs to the upload.
-func (s *Store) trim(ctx context.Context, v *Stream, now time.Time) error {
+// expire expires the records that are older than keep, unless that is 0. It returns the permanent horizon.
+func (s *Store) expire(ctx context.Context, v *Stream, keep time.Duration) (horizonMs int64, _ error) {
 	shard, ok, err := s.hidden(v).Lookup(ctx)
 	if !ok {
-		return err
+		return 0, err
 	}
-	expireMs := v.FloorMs
+	horizon, err := s.env.Broker.Caps().Horizon(ctx, shard, keep, true)
+	return horizon.BeforeMs, orDeleted(err)
+}
+
+// trim deletes expired pages. It leaves the head alone, which belongs to the upload.
+func (s *Store) trim(ctx context.Context, v *Stream) error {
+	var keep time.Duration
 	if v.RetentionHours == 0 { // a hidden stream's own retention is at least an hour
-		expireMs = v.horizonMs(now)
+		keep = liveBuffer
 	}
-	horizonMs, err := s.env.Broker.Caps().Horizon(ctx, shard, expireMs)
+	horizonMs, err := s.expire(ctx, v, keep)
 	if err != nil {
 		return err
 	}

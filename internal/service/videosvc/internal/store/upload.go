@@ -8,16 +8,24 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/supervise"
 	"github.com/runnel-io/runnel/internal/lib/bufpool"
 	"github.com/runnel-io/runnel/internal/lib/lists"
+	"github.com/runnel-io/runnel/internal/lib/wake"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// maxPending limits an upload's fragments that have ended but are not yet acknowledged.
-const maxPending = 64
+const (
+	// maxPending limits an upload's fragments that have ended but are not yet acknowledged.
+	maxPending = 64
+	// repeatWindow limits how long after a fragment its repetition is recognized, and so the cost of looking.
+	repeatWindow   = 24 * time.Hour
+	syncClockEvery = 10 * time.Second
+)
 
 // Upload writes fragments in three stages that overlap: the caller fills records, one goroutine puts
 // them, and another commits the fragments whose records are durable. It is not safe for concurrent use.
@@ -29,13 +37,18 @@ type Upload struct {
 	fail   context.CancelCauseFunc
 	stages sync.WaitGroup
 
-	filling piece
-	next    recordHeader // of the next byte
-	pieces  chan piece   // each holds recordBytes of the store's share
+	filling  piece
+	next     recordHeader // of the next byte
+	pieces   chan piece   // each holds recordBytes of the store's share
+	held     atomic.Int64 // pieces that are queued or being put
+	released wake.Signal
 	// slots keeps durable from filling up, so a caller that stalls in an acknowledgement holds no records.
 	slots   chan struct{}
 	durable chan *pending
 	index   *index // belongs to commitAll
+
+	clockOffset atomic.Int64 // from the monotonic clock to server time, in microseconds
+	clockSynced time.Time
 }
 
 type pending struct {
@@ -53,10 +66,11 @@ type piece struct {
 // Upload starts an upload, and fences the stream's previous one. The caller must close it.
 func (s *Store) Upload(ctx context.Context, v *Stream) (*Upload, error) {
 	u := &Upload{
-		store: s, stream: v, next: recordHeader{upload: rand.Uint64()},
+		store: s, stream: v, next: recordHeader{upload: rand.Uint64()}, released: wake.New(),
 		pieces: make(chan piece, batchRecords), slots: make(chan struct{}, maxPending), durable: make(chan *pending, maxPending),
 	}
-	if err := withRetries(ctx, u.takeOver); err != nil {
+	deadline := time.Now().Add(handoverTimeout)
+	if err := withRetries(ctx, func(ctx context.Context) error { return u.takeOver(ctx, deadline) }); err != nil {
 		return nil, err
 	}
 	if len(u.index.open) > 0 {
@@ -68,31 +82,29 @@ func (s *Store) Upload(ctx context.Context, v *Stream) (*Upload, error) {
 	return u, nil
 }
 
-func (u *Upload) takeOver(ctx context.Context) error {
-	s, partition := u.store, indexOf(u.stream.ID)
-	if err := s.prepare(ctx, u.stream); err != nil {
-		return err
+// syncClock reads the clock of the shard's leader. The response takes time, so a fragment's server time
+// does not follow the arrival of its first record, and the fragment is hidden before that record expires.
+func (u *Upload) syncClock(ctx context.Context) error {
+	shard, ok, err := u.store.hidden(u.stream).Lookup(ctx)
+	if !ok {
+		return cmp.Or(err, ErrDeleted)
 	}
-	fence, err := s.env.KV.Get(ctx, partition, fenceKey)
-	if err != nil {
-		return err
+	b := u.store.env.Broker
+	horizon, err := b.Caps().Horizon(ctx, shard, 0, false)
+	if err == nil {
+		u.clockOffset.Store(horizon.NowMs*1000 - b.Cluster().Elapsed().Microseconds())
+		u.clockSynced = time.Now()
 	}
-	u.fence, err = s.env.KV.Commit(ctx, partition, kv.Txn{If: []kv.Condition{{Key: fenceKey, Revision: fence.Revision}}, Put: []kv.Put{{Key: fenceKey}}})
-	if err != nil {
-		return err
-	}
-	// A deletion that comes after this check removes the fence, which ends the upload.
-	if _, err = s.current(ctx, u.stream); err == nil {
-		u.index, err = s.index(ctx, u.stream)
-	} else if err == ErrDeleted {
-		_ = s.remove(ctx, s.hidden(u.stream).Name) // sweep tries again
-	}
-	return err
+	return orDeleted(err)
+}
+
+func (u *Upload) serverTime() time.Time {
+	return time.UnixMicro(u.clockOffset.Load()).Add(u.store.env.Broker.Cluster().Elapsed())
 }
 
 // Begin starts a fragment and returns its number. A fragment without End never becomes visible.
 func (u *Upload) Begin() uint64 {
-	u.next.number, u.next.offset = max(u.next.number+1, uint64(u.store.env.Now().UnixMicro())), 0
+	u.next.number, u.next.offset = max(u.next.number+1, uint64(u.serverTime().UnixMicro())), 0
 	u.startPiece()
 	return u.next.number
 }
@@ -119,16 +131,30 @@ func (u *Upload) Write(p []byte) (written int, _ error) {
 }
 
 func (u *Upload) sendPiece() error {
+	// Half of the share is for uploads that hold nothing, so those whose shards have no leader cannot stall the rest.
+	for share := u.store.writes; u.held.Load() > 0 && share.Used() > share.Capacity()/2 && u.ctx.Err() == nil; {
+		select {
+		case <-u.released:
+		case <-u.ctx.Done():
+		}
+	}
 	if u.ctx.Err() != nil || u.store.writes.Acquire(u.ctx, recordBytes) != nil {
 		return context.Cause(u.ctx)
 	}
+	u.held.Add(1)
 	select {
 	case u.pieces <- u.filling:
 		return nil
 	case <-u.ctx.Done():
-		u.store.writes.Release(recordBytes)
+		u.release(1)
 		return context.Cause(u.ctx)
 	}
+}
+
+func (u *Upload) release(pieces int) {
+	u.store.writes.Release(int64(pieces) * recordBytes)
+	u.held.Add(-int64(pieces))
+	u.released.Notify()
 }
 
 // End completes the fragment. Once it is durable and visible, another goroutine calls persisted, in the
@@ -153,7 +179,8 @@ func (u *Upload) Close() error {
 	defer u.fail(nil)
 	close(u.pieces)
 	u.stages.Wait()
-	u.store.writes.Release(int64(len(u.pieces)) * recordBytes)
+	u.release(len(u.pieces))
+	defer u.handOver()
 	return context.Cause(u.ctx)
 }
 
@@ -190,7 +217,7 @@ func (u *Upload) putAll() {
 
 // put stores pieces at least once. Readers skip the copies.
 func (u *Upload) put(batch []piece) (results []stream.PutResult, err error) {
-	defer u.store.writes.Release(int64(len(batch)) * recordBytes)
+	defer u.release(len(batch))
 	if err := u.ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -224,6 +251,9 @@ func (u *Upload) commitAll() {
 			p.persisted(p.Fragment)
 			<-u.slots
 		}
+		if time.Since(u.clockSynced) > syncClockEvery {
+			_ = u.syncClock(u.ctx) // the next commit tries again
+		}
 	}
 }
 
@@ -231,12 +261,12 @@ func (u *Upload) commitAll() {
 func (u *Upload) commit(batch []*pending) error {
 	x, txn := u.index, kv.Txn{If: []kv.Condition{{Key: fenceKey, Revision: u.fence}}}
 	for _, p := range batch {
-		peers, err := u.startingAt(p.ProducerMs)
+		candidates, err := u.startingAt(p.ProducerMs)
 		if err != nil {
 			return err
 		}
-		if i := slices.IndexFunc(peers, func(f Fragment) bool { return f.Digest == p.Digest }); i >= 0 {
-			p.Fragment = peers[i]
+		if i := slices.IndexFunc(candidates, func(f Fragment) bool { return f.Digest == p.Digest && f.HeaderHash == p.HeaderHash }); i >= 0 {
+			p.Fragment = candidates[i]
 		} else {
 			x.add(&txn, &p.Fragment)
 		}
@@ -259,13 +289,19 @@ func (u *Upload) commit(batch []*pending) error {
 	})
 }
 
-// startingAt returns the committed fragments with a producer time. It reads nothing while that time advances.
+// startingAt returns the recent fragments with a producer time. It reads nothing while that time advances.
 func (u *Upload) startingAt(producerMs int64) (found []Fragment, err error) {
 	if producerMs > u.index.maxProducerMs {
 		return nil, nil
 	}
-	err = withRetries(u.ctx, func(ctx context.Context) (err error) {
-		found, err = u.store.List(ctx, u.stream, Query{By: ProducerTime, FromMs: producerMs, ToMs: producerMs, Limit: math.MaxInt})
+	err = withRetries(u.ctx, func(ctx context.Context) error {
+		x, err := u.store.index(ctx, u.stream)
+		if err != nil {
+			return err
+		}
+		// An original that is about to expire cannot stand in for a new fragment.
+		x.horizonMs = max(x.horizonMs, u.serverTime().Add(-min(u.stream.retention()/2, repeatWindow)).UnixMilli())
+		found, err = x.byProducer(ctx, Query{FromMs: producerMs, ToMs: producerMs, Limit: math.MaxInt})
 		return err
 	})
 	return found, err

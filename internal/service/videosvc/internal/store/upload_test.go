@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/domain/caps"
+	"github.com/runnel-io/runnel/internal/domain/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -25,6 +27,7 @@ func TestPayloadsSurviveShardMoves(t *testing.T) {
 func TestNewestUploadWins(t *testing.T) {
 	simulate(t, 1, func(f *fixture) {
 		older, newer := must(f.Upload(f.ctx, f.v)), must(f.Upload(f.ctx, f.v))
+		older.clockOffset.Store(newer.clockOffset.Load())
 		f.equal("numbers", older.Begin(), newer.Begin()) // only the upload's ID tells the records apart
 		for data := range slices.Chunk(payload(7, 4*recordBytes), recordBytes) {
 			must(older.Write(make([]byte, recordBytes)))
@@ -49,6 +52,14 @@ func TestRepeatedFragmentsAreVisibleOnce(t *testing.T) {
 		f.equal("acknowledgements", second[:20], first[120:])
 		otherFrames := f.upload(0, 1, 11)
 		f.equal("fragments", f.visible(), slices.Concat(first, second[20:], otherFrames))
+
+		otherTracks, u := first[0].Media, must(f.Upload(f.ctx, f.v))
+		otherTracks.HeaderHash++
+		u.Begin()
+		must(u.Write(payload(0, 10)))
+		f.node.Must(errors.Join(u.End(otherTracks, func(Fragment) {}), u.Close()))
+		time.Sleep(31 * time.Minute)
+		f.equal("ordinal after other tracks and half of the retention", f.upload(0, 1, 10)[0].Ordinal, 152)
 	})
 }
 
@@ -90,5 +101,28 @@ func TestCommitWakesFollower(t *testing.T) {
 		began := time.Now()
 		f.equal("fragments", f.upload(0, 1, 10), <-followed)
 		f.equal("without polling", time.Since(began) < pollEvery/20, true)
+	})
+}
+
+func TestPreviousUploadMayFinish(t *testing.T) {
+	simulate(t, 1, func(f *fixture) {
+		older, closed, began := must(f.Upload(f.ctx, f.v)), make(chan error), time.Now()
+		time.AfterFunc(handoverTimeout/4, func() { closed <- errors.Join(send(older, 0, 10, func(Fragment) {}), older.Close()) })
+		f.equal("ordinal", f.upload(1000, 1, 10)[0].Ordinal, 1)
+		f.node.Must(<-closed)
+		f.equal("before the timeout", time.Since(began) < handoverTimeout/2, true)
+	})
+}
+
+func TestBlockedUploadLeavesMemoryForOthers(t *testing.T) {
+	simulate(t, 1, func(f *fixture) {
+		f.writes = memory.NewShare(8 * recordBytes)
+		f.upload(0, 1, 1<<20)
+		f.setCap(caps.Cap{Bytes: 1 << 20})
+		u, done := must(f.Upload(f.ctx, f.v)), make(chan error)
+		go func() { done <- errors.Join(send(u, 1, 1<<20, nil), u.Close()) }()
+		time.Sleep(time.Second)
+		f.equal("pieces", f.writes.Used()/recordBytes, 5)
+		f.equal("failed", <-done != nil, true)
 	})
 }
