@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/caps"
 	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/domain/logstore"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -36,6 +37,9 @@ var errUnmeasured = stream.Errorf(stream.CodeUnavailable, "the stream's size is 
 func (svc *Service) Admit(ctx context.Context, s *metadata.Stream, bytes int64) (Admission, error) {
 	if svc == nil {
 		return Admission{}, nil
+	}
+	if logstore.IsVideo(s.Name) && !roomForVideo(svc.cluster.Store().Space()) {
+		return Admission{}, errNoRoomForVideo
 	}
 	var timeout <-chan time.Time
 	for {

@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/domain/caps"
+	"github.com/runnel-io/runnel/internal/domain/logstore"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -60,15 +61,35 @@ func (svc *Service) freeSpace(ctx context.Context, rounds <-chan round) {
 	}
 }
 
-// expireOldest moves a subject towards 15/16 of its cap, and never below. It applies one cutoff time
-// to all groups, so a parent shard's records go before its children's.
-func (svc *Service) expireOldest(ctx context.Context, r round, l limit, readers []caps.Reader) error {
-	keepBytes := l.bytes - l.bytes/16
-	excessBytes := r.totals[l.subject].Bytes - keepBytes
-	if l.scope == wholeAccount {
-		keepBytes -= min(r.totals[subject{directPuts, l.name}].Bytes, l.bytes/2)
+// expireOldest moves a subject towards 15/16 of its cap, and never below. An account's other streams lose
+// records only if they exceed the cap without its video. Video gets what they leave, but at least 1/16.
+func (svc *Service) expireOldest(ctx context.Context, r round, l limit, readers []caps.Reader) (err error) {
+	keepBytes, totalBytes := l.bytes-l.bytes/16, r.totals[l.subject].Bytes
+	if l.scope != wholeAccount {
+		return svc.expireDownTo(ctx, l, r.members[l.subject], keepBytes, totalBytes-keepBytes, readers)
 	}
-	streams := slices.DeleteFunc(slices.Clone(r.members[l.subject]), func(s *metadata.Stream) bool { return stream.BehindDelivery(s.Name) })
+	var streams, videos []*metadata.Stream
+	sizes, videoBytes := r.sizes(), int64(0)
+	for _, s := range r.members[l.subject] {
+		if logstore.IsVideo(s.Name) {
+			videos, videoBytes = append(videos, s), videoBytes+sizes[s.ID].Bytes
+		} else if !stream.BehindDelivery(s.Name) {
+			streams = append(streams, s)
+		}
+	}
+	otherBytes := totalBytes - videoBytes
+	if room := max(keepBytes-otherBytes, l.bytes/16); videoBytes > room {
+		err = svc.expireDownTo(ctx, l, videos, room, videoBytes-room, nil)
+	}
+	if otherBytes > l.bytes {
+		buffered := min(r.totals[subject{directPuts, l.name}].Bytes, l.bytes/2)
+		err = errors.Join(err, svc.expireDownTo(ctx, l, streams, keepBytes-buffered, otherBytes-keepBytes, readers))
+	}
+	return err
+}
+
+// expireDownTo applies one cutoff time to all groups, so a parent shard's records go before its children's.
+func (svc *Service) expireDownTo(ctx context.Context, l limit, streams []*metadata.Stream, keepBytes, excessBytes int64, readers []caps.Reader) error {
 	readings := svc.survey(ctx, streams, excessBytes).readings
 	var steps []meter.Step
 	for _, reading := range readings {

@@ -21,6 +21,8 @@ const (
 	// directPuts is the buffers of an account's delivery streams, if its cap expires records. The
 	// buffers never expire early, so they get only half of the cap, or they could displace all else.
 	directPuts
+	// accountVideo is an account's video, if its cap throttles. It gets half of the cap, so that streams keep room.
+	accountVideo
 	// Logs count toward these two scopes only, so that they never throttle or displace a stream.
 	oneLogGroup
 	accountLogs
@@ -44,9 +46,9 @@ func (svc *Service) limitOn(set *caps.Set, s subject) limit {
 	switch {
 	case s.scope == oneStream:
 		c = set.Streams[s.name]
-	case s.scope == directPuts && c.Expire:
+	case s.scope == directPuts && c.Expire, s.scope == accountVideo && !c.Expire:
 		c = caps.Cap{Bytes: c.Bytes / 2}
-	case s.scope == directPuts:
+	case s.scope == directPuts, s.scope == accountVideo:
 		c = caps.Cap{}
 	case s.scope == oneLogGroup:
 		c = caps.Cap{Bytes: svc.logCaps.Load().GroupBytes, Expire: true}
@@ -68,7 +70,11 @@ func (svc *Service) limitsOf(set *caps.Set, name string) (limits []limit) {
 	} else if logstore.Is(name) {
 		own.scope, account.scope = oneLogGroup, accountLogs
 	}
-	for _, s := range [...]subject{own, account} {
+	subjects := append(make([]subject, 0, 3), own, account)
+	if logstore.IsVideo(name) {
+		subjects = append(subjects, subject{accountVideo, of.Account})
+	}
+	for _, s := range subjects {
 		if l := svc.limitOn(set, s); l.bytes > 0 {
 			limits = append(limits, l)
 		}
@@ -98,6 +104,8 @@ func (l limit) problem() string {
 	switch size := caps.FormatBytes(l.bytes); {
 	case l.scope == directPuts:
 		return fmt.Sprintf("the delivery streams of %s buffer %s, which is half of its cap", l.target(), size)
+	case l.scope == accountVideo:
+		return fmt.Sprintf("the video streams of %s hold %s, which is half of its cap", l.target(), size)
 	case l.scope == oneLogGroup || l.scope == accountLogs:
 		return fmt.Sprintf("logs are far above their cap of %s, because early expiry is behind", size)
 	case l.expire:
@@ -114,6 +122,9 @@ func (l limit) condition() health.Condition {
 	}
 	if l.scope == directPuts {
 		c.Subject = "delivery streams of " + c.Subject
+	}
+	if l.scope == accountVideo {
+		c.Subject = "video streams of " + c.Subject
 	}
 	if l.scope == oneLogGroup || l.scope == accountLogs {
 		c.Subject, c.Remedy = "logs "+l.name, "check that the metadata group has a leader"

@@ -26,6 +26,13 @@ type Horizon struct {
 
 var callHorizon = cluster.Call[horizonCall, Horizon]{Name: "group.horizon", Idempotent: true}
 
+var errNoRoomForVideo = stream.Errorf(stream.CodeDiskFull, "the disk is nearly full, and the rest is kept for streams; shorten the retention of video or cap it")
+
+// roomForVideo takes the results of storage.Store.Space. Video leaves streams 5% of a disk, up to 4 GiB.
+func roomForVideo(_, total uint64, spare int64, err error) bool {
+	return err != nil || spare > int64(min(total/20, 4<<30))
+}
+
 // VideoStores returns the names of the streams that hold video, as far as this node knows.
 func (svc *Service) VideoStores() []string { return svc.names(logstore.IsVideo) }
 

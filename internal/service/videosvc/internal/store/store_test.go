@@ -231,3 +231,28 @@ func TestFragmentWithALostRecordFailsOnlyOneReaderMidway(t *testing.T) {
 		f.equal("log lines", strings.Count(log.String(), fmt.Sprint(damaged.Number)), 1)
 	})
 }
+
+func TestStreamsComeFirstUnderAnAccountCap(t *testing.T) {
+	simulate(t, 24, func(f *fixture) {
+		const orders = "111122223333/eu-west-1/orders"
+		setCap := func(c caps.Cap) {
+			must(f.node.Broker.Caps().SetAccount(f.ctx, f.v.Realm.Account, func(old *caps.Cap) { *old = c }))
+			time.Sleep(3 * time.Second)
+		}
+		f.node.Create(orders, 1)
+		f.node.Put(orders, strings.Repeat("k", 32)+string(payload(0, 700_000)))
+		for i := range int64(8) {
+			time.Sleep(time.Second)
+			f.upload(i, 1, 200_000)
+		}
+		setCap(caps.Cap{Bytes: 3 << 20})
+		u := must(f.Upload(f.ctx, f.v))
+		f.node.Must(send(u, 9, 10, nil))
+		f.equal("above half", stream.CodeOf(u.Close()), stream.CodeThroughputExceeded)
+		f.node.Put(orders, "accepted")
+
+		setCap(caps.Cap{Bytes: 1 << 20, Expire: true})
+		f.equal("records", len(f.node.Records(orders)), 2)
+		f.equal("fragments", len(f.visible()), 2)
+	})
+}
