@@ -162,6 +162,7 @@ func TestVideoProducersSignatures(t *testing.T) {
 		n.putSigned("door", digest("x"), 400, hashHeader, digest("x"))
 		n.putSigned("door", digest(""), 403, hashHeader, "UNSIGNED-PAYLOAD")
 		n.putSigned("yard", digest(""), 403, "X-Amzn-Stream-Name", "door")
+		n.putSigned("door", digest(""), 403, "X-Amzn-Stream-Arn", "unsigned")
 		n.putSigned("yard", digest(""), 404)
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("the errors waited %s for the bodies", took)
@@ -220,11 +221,16 @@ func TestVideoTransfersOutlastServerTimeouts(t *testing.T) {
 			if c, err := in.NextCluster(); err != nil || c.Time.Milliseconds() != ms {
 				t.Fatalf("got %v, %v; want the fragment at %d", c.Time, err, ms)
 			}
-			time.Sleep(25 * time.Second)
+			time.Sleep(22 * time.Second)
 			u.send(mkvtest.Fragment(ms+1000, 2, 100))
 			u.expect("IDLE", fmt.Sprint("PERSISTED ", ms+1000))
 		}
 		u.expect("IDLE", "ERROR 4000", "end")
+		for _, want := range []error{nil, io.EOF} {
+			if _, err := in.NextCluster(); err != want {
+				t.Errorf("GetMedia of the idle stream: got %v, want %v", err, want)
+			}
+		}
 	})
 }
 
@@ -247,6 +253,21 @@ func TestVideoTransfersEndWithKeyAndNode(t *testing.T) {
 		}, "broken")
 		n.user = n.key(client.KeySpec{Policies: []string{videoPolicy}})
 		expectEnd(n.Stop, "ERROR 5000 1000", "end")
+	})
+}
+
+func TestVideoUploadEndsWithRetention(t *testing.T) {
+	overEachHTTP(t, func(t *testing.T, n *videoNode) {
+		u := n.camera("door")
+		var described struct{ StreamInfo struct{ Version string } }
+		if err := json.NewDecoder(n.open(n.call("/describeStream", `{"StreamName": "door"}`), 200)).Decode(&described); err != nil {
+			t.Fatal(err)
+		}
+		n.open(n.call("/updateDataRetention", `{"StreamName": "door", "Operation": "DECREASE_DATA_RETENTION", "DataRetentionChangeInHours": 1,
+			"CurrentVersion": "`+described.StreamInfo.Version+`"}`), 200)
+		time.Sleep(10 * time.Second)
+		u.send(mkvtest.Fragment(1000, 2, 100))
+		u.expect("ERROR 5000 1000", "end")
 	})
 }
 

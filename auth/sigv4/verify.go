@@ -200,7 +200,8 @@ func (s *Signature) covers(r *http.Request) error {
 	}
 	for name := range r.Header {
 		// For S3 the type does not change what a request means, and presigned URLs do not cover it.
-		if (name == "Content-Type" && s.Service() != serviceS3 || strings.HasPrefix(name, "X-Amz-")) && !s.names(strings.ToLower(name)) && !s.mayOmit(name) {
+		if (name == "Content-Type" && s.Service() != serviceS3 || strings.HasPrefix(name, "X-Amz-") || s.namesVideoStream(name)) &&
+			!s.names(strings.ToLower(name)) && !s.mayOmit(name) {
 			return invalid("'" + name + "' must be a 'SignedHeader' in the AWS Authorization.")
 		}
 	}

@@ -10,6 +10,11 @@ func (s *Signature) mayOmit(header string) bool {
 	return s.Service() == serviceVideo && (header == "Content-Type" || header == "X-Amz-Security-Token" || header == "X-Amz-Content-Sha256")
 }
 
+// namesVideoStream reports whether a header is the target of PutMedia, which must be signed.
+func (s *Signature) namesVideoStream(header string) bool {
+	return (header == "X-Amzn-Stream-Name" || header == "X-Amzn-Stream-Arn") && s.Service() == serviceVideo
+}
+
 func isPutMedia(r *http.Request, service string) bool {
 	return service == serviceVideo && (r.URL.Path == "/putMedia" || r.URL.Path == "/putMedia/")
 }

@@ -7,10 +7,9 @@ import time
 
 import boto3
 import pytest
+import video
 from botocore import xform_name
 from botocore.exceptions import ResponseStreamingError
-
-import video
 from conftest import ACCOUNT, new_name, refused
 from nodes import running
 from test_strict import key
@@ -52,7 +51,7 @@ def get_media(live, name, kind, **selector):
 
 
 def read_through(payload, number):
-    """Reads to the end of a fragment's chunk. The response itself never ends."""
+    """Reads to the end of a fragment's chunk. The response stays open for further ones."""
     data = b""
     while data.count(number.encode()) < 2:
         data += payload._raw_stream.read1()

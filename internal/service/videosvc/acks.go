@@ -116,6 +116,9 @@ var errorIDs = []struct {
 
 // errorID returns AWS's number and name for an error that ends a transfer.
 func errorID(err error) (id int, name string) {
+	if err == store.ErrGone { // errors.Is would take it for ErrDeleted
+		return 4000, "FRAGMENT_NOT_FOUND"
+	}
 	for _, e := range errorIDs {
 		if errors.Is(err, e.cause) {
 			return e.id, e.name

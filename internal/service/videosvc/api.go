@@ -185,8 +185,10 @@ func (s *Service) authorizedStream(ctx context.Context, r *awsapi.Request, opera
 	if err != nil {
 		return nil, err
 	}
-	s.meter.VideoEvent(v.Realm, v.Name, operation, 1)
-	return v, r.Authorize(signingName+":"+operation, v.ARN())
+	if err = r.Authorize(signingName+":"+operation, v.ARN()); err == nil {
+		s.meter.VideoEvent(v.Realm, v.Name, operation, 1)
+	}
+	return v, err
 }
 
 func invalid(format string, args ...any) error {

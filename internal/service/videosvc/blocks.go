@@ -17,6 +17,7 @@ const maxFragmentDuration = 20 * time.Second
 type trackSpan struct {
 	blocks                int
 	first, last           time.Duration // in display order, which B-frames make differ from the stored order
+	beforeLast            time.Duration // the time of the frame before the last
 	lastDuration          time.Duration
 	startsWithKey, hasKey bool
 }
@@ -24,6 +25,9 @@ type trackSpan struct {
 func (t *trackSpan) add(b matroska.Block, at time.Duration) {
 	if t.blocks++; t.blocks == 1 {
 		t.first, t.last, t.startsWithKey = at, at, b.Key
+	}
+	if t.blocks <= 2 || at > t.beforeLast {
+		t.beforeLast = min(at, t.last)
 	}
 	if at >= t.last {
 		t.last, t.lastDuration = at, min(b.Duration, maxFragmentDuration)
@@ -36,6 +40,9 @@ func (t *trackSpan) endMs() int64 {
 	duration := t.lastDuration
 	if duration == 0 && t.blocks > 1 {
 		duration = (t.last - t.first) / time.Duration(t.blocks-1)
+	}
+	if spacing := t.last - t.beforeLast; spacing > duration*3/2 { // the camera has lowered its frame rate
+		duration = spacing
 	}
 	return (t.last + duration).Round(time.Millisecond).Milliseconds()
 }

@@ -3,10 +3,12 @@ package videosvc
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/internal/domain/shapes"
@@ -15,7 +17,13 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// download is a response of chunks: Matroska documents with one fragment each. The server breaks off a
+// followTimeout ends GetMedia on an idle stream, as AWS's clients expect. Fragments are sent whole, so it
+// must exceed their duration.
+const followTimeout = maxFragmentDuration + 5*time.Second
+
+var errCaughtUp = errors.New("no new fragments")
+
+// download is a response of chunks: Matroska documents with one fragment each. The server aborts a
 // response whose handler fails, so that it cannot look complete.
 type download struct {
 	*Service
@@ -23,14 +31,16 @@ type download struct {
 	stream *store.Stream
 	w      http.ResponseWriter
 	rate   pacer
+	open   func(context.Context, *store.Stream, store.Fragment) (io.Reader, error)
 
 	inChunk, afterChunk bool
+	lost                int // fragments that were skipped since the last chunk
 }
 
 func (s *Service) newDownload(w http.ResponseWriter, r *awsapi.Request, v *store.Stream) *download {
 	r.FreeBody()
 	w.Header().Set("Content-Type", "video/webm")
-	return &download{Service: s, stream: v, w: w, rate: s.newPacer(getByteRate)}
+	return &download{Service: s, stream: v, w: w, rate: s.newPacer(getByteRate), open: s.store.Open}
 }
 
 func (s *Service) getMedia(ctx context.Context, w http.ResponseWriter, r *awsapi.Request, v *store.Stream) error {
@@ -42,6 +52,9 @@ func (s *Service) getMedia(ctx context.Context, w http.ResponseWriter, r *awsapi
 	for err = http.NewResponseController(w).Flush(); err == nil; {
 		at, err = d.follow(ctx, at)
 	}
+	if err == errCaughtUp {
+		return nil
+	}
 	if d.afterChunk && !d.inChunk {
 		id, name := errorID(err)
 		_ = d.endChunk(awsTag("ERROR_CODE", name), awsTag("ERROR_ID", strconv.Itoa(id))) // the response fails either way
@@ -49,10 +62,25 @@ func (s *Service) getMedia(ctx context.Context, w http.ResponseWriter, r *awsapi
 	return err
 }
 
+func (d *download) next(ctx context.Context, after uint64) ([]store.Fragment, error) {
+	wait, cancel := context.WithTimeout(ctx, followTimeout)
+	defer cancel()
+	batch, err := d.store.Follow(wait, d.stream, after)
+	if err == nil || wait.Err() == nil || ctx.Err() != nil {
+		return batch, err
+	}
+	// An outage must not look like the end of the stream.
+	newest, err := d.newest(ctx, d.stream)
+	if err == nil && newest.Number <= after {
+		err = errCaughtUp
+	}
+	return nil, err
+}
+
 // follow waits for the next fragments and sends them.
 func (d *download) follow(ctx context.Context, at position) (position, error) {
-	batch, err := d.store.Follow(ctx, d.stream, at.after)
-	if err != nil {
+	batch, err := d.next(ctx, at.after)
+	if err != nil || len(batch) == 0 {
 		return at, err
 	}
 	newest := batch[len(batch)-1]
@@ -69,7 +97,8 @@ func (d *download) follow(ctx context.Context, at position) (position, error) {
 		behindMs := max(0, newest.ServerMs()-f.ServerMs())
 		err := d.send(ctx, f, awsTag("MILLIS_BEHIND_NOW", strconv.FormatInt(behindMs, 10)), awsTag("CONTINUATION_TOKEN", formatNumber(f.Number)))
 		if err == store.ErrGone && !d.inChunk {
-			continue // it has just expired
+			d.noteSkipped(ctx, f)
+			continue
 		} else if err != nil {
 			return at, err
 		}
@@ -78,17 +107,30 @@ func (d *download) follow(ctx context.Context, at position) (position, error) {
 	return at, nil
 }
 
+// noteSkipped reports an unreadable fragment, unless it has just expired.
+func (d *download) noteSkipped(ctx context.Context, f store.Fragment) {
+	if _, err := d.store.Find(ctx, d.stream, f.Number); err == store.ErrGone {
+		return
+	}
+	d.lostFragments.Add(1)
+	if d.lost++; d.lost == 1 {
+		d.env.Logger.Warn("GetMedia skips fragments whose data is missing", "stream", d.stream.ARN(), "first", formatNumber(f.Number))
+	}
+}
+
 func (s *Service) getFragmentList(ctx context.Context, w http.ResponseWriter, r *awsapi.Request, v *store.Stream) error {
 	if v.RetentionHours == 0 {
 		return errNoRetention
 	}
+	finding, cancel := context.WithTimeout(ctx, waitTimeout)
+	defer cancel()
 	var fragments []store.Fragment // found first, so that a wrong number gets an ordinary error
 	for _, text := range shapes.Texts(r.Get("Fragments")) {
 		number, err := parseNumber("Fragments", text)
 		if err != nil {
 			return err
 		}
-		f, err := s.store.Find(ctx, v, number)
+		f, err := s.store.Find(finding, v, number)
 		if err == store.ErrGone {
 			return stream.Errorf(stream.CodeNotFound, "Fragment %s does not exist or has expired.", text)
 		} else if err != nil {
@@ -111,7 +153,10 @@ func (d *download) send(ctx context.Context, f store.Fragment, trailer ...matros
 	if err := d.copyFragment(ctx, f); err != nil {
 		return err
 	}
-	d.inChunk, d.afterChunk = false, true
+	if d.lost > 0 {
+		trailer = append(trailer, matroska.Tag{Name: "RUNNEL_LOST_FRAGMENTS", Value: strconv.Itoa(d.lost)})
+	}
+	d.inChunk, d.afterChunk, d.lost = false, true, 0
 	return d.endChunk(trailer...)
 }
 
@@ -121,7 +166,13 @@ func (d *download) copyFragment(ctx context.Context, f store.Fragment) error {
 		return err
 	}
 	defer d.readers.share.Release(held)
-	payload, err := d.store.Open(ctx, d.stream, f)
+	payload, err := d.open(ctx, d.stream, f)
+	if err == nil && !d.afterChunk {
+		// The last response may have failed at a hole in this fragment. Finding it first lets this one go past.
+		if _, err = io.Copy(io.Discard, payload); err == nil {
+			payload, err = d.open(ctx, d.stream, f)
+		}
+	}
 	if err != nil {
 		return err
 	}

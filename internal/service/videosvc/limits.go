@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,15 +19,15 @@ import (
 )
 
 const (
-	// A node accepts one connection for every connectionBytes of a share's maximum, which covers its buffers.
+	// A node accepts one connection for every connectionBytes of a share's maximum. The connections' own
+	// buffers are not charged to the share, because they would keep it full for days.
 	connectionBytes      = 256 << 10
 	connectionsPerStream = 32
 
-	// A peer has stalled if it takes longer than stallTimeout to accept writeStep bytes.
-	stallTimeout = 2 * time.Second
-	writeStep    = 256 << 10
+	// stallSeconds is how long a slow peer may keep others waiting for memory.
+	stallSeconds = 5
 
-	// waitTimeout limits how long a call without a deadline looks for its stream or its first fragment.
+	// waitTimeout limits how long a call without a deadline looks for its stream or its fragments.
 	waitTimeout = 30 * time.Second
 
 	// AWS's rates, per second and connection.
@@ -48,36 +47,43 @@ type connections struct {
 
 	open, sentBytes atomic.Int64
 
-	mu       sync.Mutex
-	byStream map[string]int
+	mu     sync.Mutex
+	counts map[string]int64 // by account and by stream ID
 }
 
 func newConnections(env *service.Env, use memory.Use, noun string) *connections {
-	return &connections{noun: noun, share: env.Memory.Share(use), stopping: env.Stopping, byStream: map[string]int{}}
+	return &connections{noun: noun, share: env.Memory.Share(use), stopping: env.Stopping, counts: map[string]int64{}}
 }
 
 func (c *connections) acquire(v *store.Stream) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if limit := c.share.Max() / connectionBytes; c.open.Load() >= limit || c.byStream[v.ID] >= connectionsPerStream {
+	limit := c.share.Max() / connectionBytes
+	perAccount := limit * 3 / 4
+	if c.open.Load() >= limit || c.counts[v.Realm.Account] >= perAccount || c.counts[v.ID] >= connectionsPerStream {
 		return &awsapi.Error{Code: "ConnectionLimitExceededException", Message: fmt.Sprintf(
-			"This node allows %d %s, and %d per stream. Close some, or use another node.", limit, c.noun, connectionsPerStream)}
+			"This node allows %d %s, %d per account and %d per stream. Close some, or use another node.", limit, c.noun, perAccount, connectionsPerStream)}
 	}
-	c.open.Add(1)
-	c.byStream[v.ID]++
+	c.add(v, 1)
 	return nil
 }
 
 func (c *connections) release(v *store.Stream) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.open.Add(-1)
-	if c.byStream[v.ID]--; c.byStream[v.ID] == 0 {
-		delete(c.byStream, v.ID)
+	c.add(v, -1)
+}
+
+func (c *connections) add(v *store.Stream, n int64) {
+	c.open.Add(n)
+	for _, key := range []string{v.Realm.Account, v.ID} {
+		if c.counts[key] += n; c.counts[key] == 0 {
+			delete(c.counts, key)
+		}
 	}
 }
 
-// watch calls serve with a context that ends at shutdown. It disconnects a stalled peer when others need memory.
+// watch calls serve with a context that ends at shutdown. It disconnects a slow peer when others need memory.
 func (c *connections) watch(ctx context.Context, w http.ResponseWriter, serve func(context.Context, http.ResponseWriter) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	watched := &watchedWriter{ResponseWriter: w, sentBytes: &c.sentBytes}
@@ -85,13 +91,15 @@ func (c *connections) watch(ctx context.Context, w http.ResponseWriter, serve fu
 	defer watcher.Wait()
 	defer cancel(nil)
 	watcher.Go(supervise.Func(ctx, func() {
-		for before := int64(0); ctx.Err() == nil; before = watched.steps.Load() {
+		for stalled := 0; ctx.Err() == nil; {
 			select {
 			case <-ctx.Done():
 			case <-c.stopping:
 				cancel(errStopping)
-			case <-time.After(stallTimeout):
-				if before%2 == 1 && watched.steps.Load() == before && c.share.Excess() > 0 {
+			case <-time.After(time.Second):
+				if stalled++; !watched.writing.Load() || c.share.Excess() == 0 {
+					stalled = 0
+				} else if stalled >= stallSeconds {
 					_ = http.NewResponseController(w).SetWriteDeadline(time.Now()) // fails only without a connection
 				}
 			}
@@ -111,24 +119,19 @@ func causeOf(ctx context.Context, err error) error {
 type watchedWriter struct {
 	http.ResponseWriter
 
-	steps     atomic.Int64 // odd during a write
+	writing   atomic.Bool
 	sentBytes *atomic.Int64
 }
 
 // Unwrap is for http.ResponseController.
 func (w *watchedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-func (w *watchedWriter) Write(p []byte) (total int, _ error) {
-	for piece := range slices.Chunk(p, writeStep) {
-		w.steps.Add(1)
-		n, err := w.ResponseWriter.Write(piece)
-		w.steps.Add(1)
-		w.sentBytes.Add(int64(n))
-		if total += n; err != nil {
-			return total, err
-		}
-	}
-	return total, nil
+func (w *watchedWriter) Write(p []byte) (int, error) {
+	w.writing.Store(true)
+	defer w.writing.Store(false)
+	n, err := w.ResponseWriter.Write(p)
+	w.sentBytes.Add(int64(n))
+	return n, err
 }
 
 // pacer slows one connection to a rate. The zero value never waits.

@@ -17,8 +17,11 @@ func TestStalledReaderGivesWayOnlyWhenMemoryIsNeeded(t *testing.T) {
 			c.share.Add(1)
 			defer c.share.Release(1)
 			_ = c.watch(r.Context(), w, func(_ context.Context, w http.ResponseWriter) error {
-				_, err := w.Write(make([]byte, 4<<20))
-				return err
+				for {
+					if _, err := w.Write(make([]byte, 64<<10)); err != nil {
+						return err
+					}
+				}
 			})
 		})}
 		go server.Serve(l)
@@ -29,10 +32,10 @@ func TestStalledReaderGivesWayOnlyWhenMemoryIsNeeded(t *testing.T) {
 		}
 		defer response.Body.Close()
 
-		if time.Sleep(5 * stallTimeout); c.share.Used() == 0 {
+		if time.Sleep(3 * stallSeconds * time.Second); c.share.Used() == 0 {
 			t.Error("the reader was disconnected although nobody was waiting")
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 2*stallTimeout)
+		ctx, cancel := context.WithTimeout(t.Context(), (stallSeconds+1)*time.Second)
 		defer cancel()
 		if err := c.share.Acquire(ctx, 1); err != nil {
 			t.Errorf("the next reader got no memory: %v", err)

@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/internal/lib/matroska"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/internal/service/videosvc/internal/store"
+	"github.com/runnel-io/runnel/stream"
 )
 
 const (
@@ -28,7 +29,8 @@ const (
 	// lastReadTimeout lets a read finish if data is on its way. After a failed one, the server cannot drain the connection.
 	lastReadTimeout = 100 * time.Millisecond
 
-	maxProducerMs = 4_133_980_800_000 // the end of 2100
+	retentionCheckInterval = 10 * time.Second
+	maxProducerMs          = 4_133_980_800_000 // the end of 2100
 )
 
 // upload is one PutMedia request.
@@ -37,8 +39,9 @@ type upload struct {
 
 	ctx     context.Context
 	stream  *store.Stream
-	startMs int64 // added to the clusters' timestamps
-	sparse  bool  // a fragment need not have frames of every track
+	checked time.Time // when the stream's retention was last read
+	startMs int64     // added to the clusters' timestamps
+	sparse  bool      // a fragment need not have frames of every track
 
 	body    io.Reader
 	reading sync.WaitGroup
@@ -60,7 +63,7 @@ func (s *Service) putMedia(ctx context.Context, w http.ResponseWriter, r *awsapi
 	defer abort(nil)
 	u := &upload{
 		Service: s, ctx: ctx, stream: v, startMs: startMs, sparse: r.HTTP.Header.Get("X-Runnel-Sparse-Tracks") == "true",
-		body: r.HTTP.Body, acks: ackWriter{w: w, abort: abort}, previous: -1,
+		body: r.HTTP.Body, acks: ackWriter{w: w, abort: abort}, previous: -1, checked: time.Now(),
 		fragmentRate: s.newPacer(putFragmentRate), byteRate: s.newPacer(putByteRate),
 	}
 	control := http.NewResponseController(w)
@@ -106,7 +109,7 @@ func (u *upload) run() (err error) {
 	cluster, err := in.NextCluster()
 	if err == io.EOF {
 		return nil
-	} else if err != nil {
+	} else if err = cmp.Or(err, u.ctx.Err(), u.checkTime(cluster)); err != nil {
 		return err // without fencing the stream's current upload
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(u.ctx))
@@ -137,10 +140,8 @@ func (u *upload) storeFragment(in *matroska.Reader, c matroska.Cluster) error {
 	began, producerMs := time.Now(), u.startMs+c.Time.Milliseconds()
 	about := ack{FragmentTimecode: new(int64(c.Time / c.Header.Scale)), FragmentNumber: formatNumber(u.log.Begin())}
 	u.acks.begin(about)
-	if c.Time <= u.previous {
-		return errTimecode
-	} else if producerMs > maxProducerMs {
-		return errProducerTime
+	if err := cmp.Or(u.checkTime(c), u.checkRetention()); err != nil {
+		return err
 	}
 	u.acks.send("BUFFERING", about)
 	if _, err := u.log.Write(c.Header.AppendCluster(slices.Concat(c.Header.Raw, c.Tags), c.Time, -1)); err != nil {
@@ -166,6 +167,30 @@ func (u *upload) storeFragment(in *matroska.Reader, c matroska.Cluster) error {
 			u.acks.send("PERSISTED", about)
 		}
 	})
+}
+
+func (u *upload) checkTime(c matroska.Cluster) error {
+	if c.Time <= u.previous {
+		return errTimecode
+	} else if u.startMs+c.Time.Milliseconds() > maxProducerMs {
+		return errProducerTime
+	}
+	return nil
+}
+
+// checkRetention makes the producer reconnect when it should start or stop expecting PERSISTED.
+func (u *upload) checkRetention() error {
+	if time.Since(u.checked) < retentionCheckInterval {
+		return nil
+	}
+	u.checked = time.Now()
+	ctx, cancel := context.WithTimeout(u.ctx, time.Second) // an election must not stop the upload
+	defer cancel()
+	v, err := u.store.Streams.Get(ctx, u.stream.Realm, u.stream.Name)
+	if err == nil && v.ID == u.stream.ID && (v.RetentionHours == 0) != (u.stream.RetentionHours == 0) {
+		return stream.Errorf(stream.CodeUnavailable, "The data retention was turned on or off. Connect again.")
+	}
+	return nil
 }
 
 // Read reads the body, and sends IDLE while it waits. It uses a goroutine instead of a deadline, because

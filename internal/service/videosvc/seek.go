@@ -41,6 +41,8 @@ func (s *Service) seek(ctx context.Context, v *store.Stream, selector shape.Stru
 
 // newest returns the zero Fragment for an empty stream.
 func (s *Service) newest(ctx context.Context, v *store.Stream) (store.Fragment, error) {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
+	defer cancel()
 	latest, err := s.store.Latest(ctx, v, 1)
 	if len(latest) == 0 {
 		return store.Fragment{}, err
@@ -49,6 +51,7 @@ func (s *Service) newest(ctx context.Context, v *store.Stream) (store.Fragment, 
 }
 
 // seekTime moves p to the latest fragment that contains its time, or else to the next one, which may not exist yet.
+// Of fragments that start at the same time, it picks the first that was uploaded.
 func (s *Service) seekTime(ctx context.Context, v *store.Stream, p position) (position, error) {
 	newest, err := s.newest(ctx, v)
 	if err != nil {

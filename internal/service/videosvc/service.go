@@ -31,7 +31,7 @@ type Service struct {
 
 	uploads, readers *connections
 
-	fragmentsIn, bytesIn, uploadErrors atomic.Int64
+	fragmentsIn, bytesIn, uploadErrors, lostFragments atomic.Int64
 }
 
 // New returns the service.
@@ -58,6 +58,7 @@ func (s *Service) Register(r *service.Registry) error {
 		metric.Counter("runnel_video_received_bytes_total", "Bytes of video that were uploaded and stored.", nil, value(&s.bytesIn)),
 		metric.Counter("runnel_video_sent_bytes_total", "Bytes of video that were sent to readers and players.", nil, value(&s.readers.sentBytes)),
 		metric.Counter("runnel_video_upload_errors_total", "Uploads that failed or lost their connection.", nil, value(&s.uploadErrors)),
+		metric.Counter("runnel_video_skipped_fragments_total", "Listed fragments that GetMedia skipped because their data is missing.", nil, value(&s.lostFragments)),
 	))
 }
 
