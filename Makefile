@@ -38,10 +38,10 @@ RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' 
 	xargs -n1 dirname | sort -u | sed 's,^,./,')
 
 # Tests that run the binary use this one and do not build their own.
-faults cluster growth bench-growth tier delivery sql-kills queue-kills trigger-kills query-kills bench-query delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
+faults cluster growth bench-growth tier delivery sql-kills queue-kills trigger-kills query-kills video-kills bench-video bench-query delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
 
 .PHONY: build run demo test test-integration test-all test-changed test-parts test-full test-real test-release test-drift race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster tier delivery sql-kills delivery-java torture ci tools clean planted \
-	growth bench-growth bench-sql bench-queue bench-mirror queue-kills trigger-kills query-kills bench-query bench-trino bench-jobs image-duckdb image dist test-package test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
+	growth bench-growth bench-sql bench-queue bench-mirror queue-kills trigger-kills query-kills video-kills bench-video bench-query bench-trino bench-jobs image-duckdb image dist test-package test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
 
 build: ## the one binary, as it ships
 	CGO_ENABLED=0 $(GO) build $(SHIPPED) $$(grep ^- cmd/runnel/gcflags.txt) -ldflags "$(LDFLAGS)" -o bin/runnel ./cmd/runnel
@@ -102,10 +102,10 @@ test-drift: ## print what the newest botocore has and Runnel lacks
 test-full: ## the quick and integration tests at full size
 	RUNNEL_FULL=1 $(GO) test -tags integration -count=1 -timeout 90m ./...
 
-test-real: build ## tests against Trino, Superset, Spark, Iceberg, Hadoop, Joda, jq, aws-lambda-go, Powertools, Dynoxide, Flink, Random Cut Forest, Terraform and Helm; installs them into bin/
+test-real: build ## tests against Trino, Superset, Spark, Iceberg, Hadoop, Joda, jq, aws-lambda-go, Powertools, Dynoxide, Flink, Random Cut Forest, Terraform, Helm and AWS's video libraries; installs them into bin/
 	for install in test/real/*/install.sh; do $$install || exit 1; done
 	$(GO) test -tags grpcnotrace,real -count=1 -p 1 -timeout 60m -v $(ISOLATED) ./test/real/... ./service/sqlsvc/internal/learn ./service/sqlsvc/internal/compare
-	test/real/pytest.sh trino spark superset triggers
+	test/real/pytest.sh trino spark superset triggers video
 
 test-release: build ## compatibility with the releases: Go API, protobuf, flags, data, mixed clusters
 	$(GO) test -tags grpcnotrace,release -count=1 -timeout 30m -v ./test/release/...
@@ -171,6 +171,9 @@ queue-kills: build ## a queue while nodes are killed and frozen; RUNNEL_FULL=1 f
 trigger-kills: build ## a function trigger while nodes are killed; RUNNEL_FULL=1 for 18 kills
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/function
 
+video-kills: build ## video uploads while nodes are killed, frozen and overloaded; RUNNEL_FULL=1 for 24 faults
+	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/video
+
 query-kills: build ## that a stopped query or a killed node leaves no process; needs DuckDB
 	$(GO) test -tags grpcnotrace,faults -count=1 -v ./test/query
 
@@ -230,6 +233,9 @@ bench-growth: build ## puts on six nodes and on three, balance with skewed keys,
 
 bench-query: build ## queries beside DuckDB alone, and puts beside queries
 	$(GO) test -tags grpcnotrace,faults -run '^$$' -bench . -benchtime 1x ./test/query
+
+bench-video: build ## video ingest beside puts, 100 cameras, and lookups in a long history; needs 15 GB of disk
+	RUNNEL_FULL=1 $(GO) test -tags grpcnotrace,faults -run '^$$' -bench . -benchtime 1x ./test/video
 
 bench-trino: build ## queries through Runnel beside Trino alone, and the node's memory
 	test/real/trino/install.sh

@@ -147,6 +147,10 @@ var parts = []part{
 		command: "RUNNEL_FULL=1 .ci/isolated .ci/unskipped make -o build queue-kills", packages: []string{"test/queue"}, server: []string{"queue"},
 	},
 	{
+		name: "video-kills", about: "video uploads while nodes are killed and frozen; large fragments and stalled clients in 512 MiB",
+		command: "RUNNEL_FULL=1 .ci/isolated .ci/unskipped make -o build video-kills", packages: []string{"test/video"}, server: streamsOnly,
+	},
+	{
 		name: "process-kills", about: "triggers and queries while nodes are killed",
 		command:  "RUNNEL_FULL=1 .ci/isolated .ci/unskipped make -o build trigger-kills query-kills",
 		packages: []string{"test/function", "test/query"}, server: []string{"function", "query", "catalog", "bucket"},
@@ -232,6 +236,11 @@ var parts = []part{
 		command: "test/real/jobs/install.sh; test/real/pytest.sh jobs",
 		server:  []string{"function", "delivery", "catalog", "bucket", "crawler"},
 		files:   append(realFiles("jobs", "spark"), "connectors/glue", "connectors/spark", "examples"),
+	},
+	{
+		name: "real-video", about: "AWS's Java producer and parser libraries for video; needs x86-64",
+		command: "test/real/video/install.sh; test/real/pytest.sh video",
+		server:  []string{"identity"}, files: append(realFiles("video"), "test/clients/video.py"),
 	},
 	{
 		name: "real-queries", about: "Trino, dbt and Superset",

@@ -21,9 +21,11 @@ import (
 const metadataGroup = 0
 
 var (
-	withClients = []string{"stream", "delivery", "queue", "SQL", "trigger", "table"}
+	withClients = []string{"stream", "delivery", "queue", "SQL", "trigger", "table", "video"}
 	all         = append(withClients, "tier") // which is drained and checked after the others
 )
+
+var lightCamera = workload.Camera{Stream: "door", FragmentBytes: 5000, Pause: 250 * time.Millisecond}
 
 // scenario is three nodes and the workloads that run on them.
 type scenario struct {
@@ -86,6 +88,7 @@ func start(t *testing.T) *scenario {
 		"SQL":      workload.StartSQL(t, s.nodes, s.buckets, 1),
 		"trigger":  workload.StartTrigger(t, s.nodes, "events", function),
 		"table":    workload.StartTable(t, s.nodes),
+		"video":    workload.StartVideo(t, s.nodes, lightCamera),
 		"tier":     tiering{s.nodes},
 	}
 	s.step("all workloads run")

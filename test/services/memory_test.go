@@ -37,6 +37,7 @@ func TestEveryServiceBusyIn512MiB(t *testing.T) {
 		"SQL":      workload.StartSQL(t, s.nodes, s.buckets, 1),
 		"trigger":  workload.StartTrigger(t, s.nodes, "events", function),
 		"table":    workload.StartTable(t, s.nodes),
+		"video":    workload.StartVideo(t, s.nodes, lightCamera),
 	}
 	flood := startFlood(s)
 	survives := func(phase string) {

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testkit/mkvtest"
 	"github.com/runnel-io/runnel/internal/testkit/tabletest"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/test/internal/videoclient"
 	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
@@ -44,6 +46,11 @@ func (s *scenario) tamper() {
 
 	s.repeatARecord(tabletest.Stream)
 	s.mustReport("table", "and then comes")
+
+	up, err := videoclient.Stream{URL: s.nodes[0].URL(), Name: lightCamera.Stream}.Upload(s.t.Context())
+	s.check(err)
+	s.check(up.Put(mkvtest.Fragment(time.Now().UnixMilli(), 1, 100)))
+	s.mustReport("video", "follows the camera's last")
 
 	s.nodes.Kill() // to empty the caches
 	s.check(errors.Join(os.RemoveAll(s.tier), os.Mkdir(s.tier, 0o755)))
