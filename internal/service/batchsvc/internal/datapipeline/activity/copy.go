@@ -43,7 +43,7 @@ func (a *attempt) copy(ctx context.Context, from, to definition.Data) error {
 		return a.writeTable(ctx, to, rows)
 	case to.Type != definition.BucketNode:
 		return a.writeDatabase(ctx, to, rows)
-	case from.Type == to.Type && from.Separator == to.Separator && from.Escape == to.Escape && from.Gzip == to.Gzip && (to.Folder || !from.Folder):
+	case from.CopiesUnchanged(to):
 		return a.copyObjects(ctx, from, to)
 	}
 	return a.writeFile(ctx, to, rows)

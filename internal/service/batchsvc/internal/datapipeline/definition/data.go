@@ -67,7 +67,7 @@ type Database struct {
 var (
 	regionPattern = regexp.MustCompile(`^[a-z0-9-]{0,32}$`)
 	columnPattern = regexp.MustCompile(`^\s*([^\s,]+)\s+(\w+)(\([\d, ]+\))?\s*$`)
-	nullOption    = regexp.MustCompile(`(?i)\b(EMPTYAS)?NULL\b`)
+	nullOption    = regexp.MustCompile(`(?i)\bNULL(?:\s+AS)?\s*'([^']*)'`)
 	// The login and TLS come from --warehouses. Other parameters could change the meaning of SQL, or hold a password.
 	jdbcParameters = regexp.MustCompile(`(?i)^((tcpKeepAlive|ssl|sslmode)=[\w-]+&?)*$`)
 )
@@ -183,24 +183,33 @@ func (s *scope) database() Database {
 	return Database{}
 }
 
-// loadedByCopy reports whether a RedshiftCopyActivity of the pipeline can load what is written to a location, through
-// any data node, and has no option about NULL. COPY reads an empty field as empty text, so NULL needs that mark.
-func (s *scope) loadedByCopy(written Data) bool {
+// needsNullMark reports whether NULL must be written to CSV as \N, because a RedshiftCopyActivity of the
+// pipeline can load the file, through any data node, and would take an empty field for empty text.
+func (s *scope) needsNullMark(written Data) bool {
+	var needed, misread bool
 	for _, id := range slices.Sorted(maps.Keys(s.objects)) {
-		if s.objects[id].typeName != RedshiftCopyActivity {
-			continue
-		}
 		load := s.scope(id, s.runtime) // its problems are reported when it is evaluated itself
-		if nullOption.MatchString(strings.Join(load.list("commandOptions"), " ")) {
+		if load.typeName != RedshiftCopyActivity || !slices.ContainsFunc(load.follow("input", 1, 1), written.isReadThrough) {
 			continue
 		}
-		for _, input := range load.follow("input", 1, 1) {
-			read := input.data()
-			prefix, path := read.Location.String(), written.Location.String()
-			if read.Location.Bucket == written.Location.Bucket && (strings.HasPrefix(path, prefix) || written.Folder && strings.HasPrefix(prefix, path)) {
-				return true
-			}
+		options, mark := strings.Join(load.list("commandOptions"), " "), `\N`
+		if match := nullOption.FindStringSubmatch(options); match != nil {
+			mark = strings.ReplaceAll(match[1], `\\`, `\`)
 		}
+		needed = needed || mark != "" && !strings.Contains(strings.ToUpper(options), "EMPTYASNULL")
+		misread = misread || mark != `\N`
 	}
-	return false
+	s.require(!needed || !misread, `NULL is written as \N, but a %s reads the output with another NULL AS; remove that option`, RedshiftCopyActivity)
+	return needed
+}
+
+// isReadThrough reports whether COPY, which takes a path as a prefix, can reach d's objects through a data node.
+func (d Data) isReadThrough(node *scope) bool {
+	from, to := node.data().Location, d.Location
+	return from.Bucket == to.Bucket && (strings.HasPrefix(to.Key, from.Key) || d.Folder && strings.HasPrefix(from.Key, to.Key))
+}
+
+// CopiesUnchanged reports whether a copy from d to a bucket copies objects without parsing their rows.
+func (d Data) CopiesUnchanged(to Data) bool {
+	return d.Type == to.Type && d.Separator == to.Separator && d.Escape == to.Escape && d.Gzip == to.Gzip && (to.Folder || !d.Folder)
 }

@@ -194,7 +194,11 @@ other|type=S3DataNode|filePath=s3://b/out/2024
 table|type=RedshiftDataNode|tableName=t|database=>warehouse
 warehouse|type=RedshiftDatabase|clusterId=any
 `
+	if _, g := resolve(pipeline + "copy|commandOptions=CSV NULL AS 'x'"); !strings.Contains(fmt.Sprint(g.Errors), "another NULL AS") {
+		t.Errorf("a COPY that would misread NULL: got %v", g.Errors)
+	}
 	for change, want := range map[string]bool{
+		`copy|commandOptions=NULL AS '\\N'`:  true,
 		"":                                   true,
 		"copy|input=>csv":                    true,
 		"copy|commandOptions=CSV":            true,

@@ -191,7 +191,7 @@ func (s *scope) copy(t *Task, from, to Data) {
 			return
 		}
 	}
-	t.Outputs[0].MarkNull = to.Type == BucketNode && (to.Separator != "" || s.loadedByCopy(to))
+	t.Outputs[0].MarkNull = to.Type == BucketNode && (to.Separator != "" || !from.CopiesUnchanged(to) && s.needsNullMark(to))
 	s.require(options == "" && !from.Manifest && !to.Manifest, "commandOptions and manifestFilePath apply only to a %s from a bucket", RedshiftCopyActivity)
 	switch {
 	case from.Type == BucketNode && to.Type == BucketNode:
