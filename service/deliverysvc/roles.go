@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery"
@@ -62,7 +63,7 @@ func (s *Service) Prepare(ctx context.Context, caller *auth.Caller, name string,
 
 // preparingBroker applies Prepare to the definitions that gRPC stores.
 type preparingBroker struct {
-	*broker.Broker
+	grpcapi.Deliveries
 	s *Service
 }
 
@@ -70,14 +71,14 @@ func (b preparingBroker) CreateDelivery(ctx context.Context, spec broker.Deliver
 	if spec.Definition, err = b.prepare(ctx, spec.Name, spec.Definition); err != nil {
 		return err
 	}
-	return b.Broker.CreateDelivery(ctx, spec)
+	return b.Deliveries.CreateDelivery(ctx, spec)
 }
 
 func (b preparingBroker) UpdateDelivery(ctx context.Context, name string, version int, encoded []byte) (err error) {
 	if encoded, err = b.prepare(ctx, name, encoded); err != nil {
 		return err
 	}
-	return b.Broker.UpdateDelivery(ctx, name, version, encoded)
+	return b.Deliveries.UpdateDelivery(ctx, name, version, encoded)
 }
 
 func (b preparingBroker) prepare(ctx context.Context, name string, encoded []byte) ([]byte, error) {

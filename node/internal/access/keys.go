@@ -14,7 +14,10 @@ const keyChangeWait = 2 * time.Second
 
 // KeyStore changes access keys and then waits for the nodes. Each node authenticates from its own
 // metadata, and SDKs do not retry a request whose key is unknown.
-type KeyStore struct{ *broker.Broker }
+type KeyStore struct{ Broker *broker.Broker }
+
+// Keys returns all access keys.
+func (c KeyStore) Keys(ctx context.Context) ([]metadata.AccessKey, error) { return c.Broker.Keys(ctx) }
 
 // AddKey adds an access key.
 func (c KeyStore) AddKey(ctx context.Context, k metadata.AccessKey) error {

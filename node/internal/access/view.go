@@ -15,8 +15,7 @@ import (
 
 // View is what this node knows of access keys and policies.
 type View struct {
-	*broker.Broker
-
+	broker *broker.Broker
 	home   stream.Realm
 	queues *queuesvc.Service
 }
@@ -28,13 +27,16 @@ func NewView(b *broker.Broker, home stream.Realm, queues *queuesvc.Service) View
 
 // Key finds an access key.
 func (a View) Key(id string) (auth.Key, bool) {
-	k, ok := a.Broker.Key(id)
+	k, ok := a.broker.Key(id)
 	key := auth.Key{Secret: k.Secret, SessionToken: k.SessionToken, Account: k.Account, User: k.Note, Disabled: k.Disabled, Policies: k.Policies}
 	if k.ExpiresMs != 0 {
 		key.Expires = time.UnixMilli(k.ExpiresMs)
 	}
 	return key, ok
 }
+
+// KnownFor returns an upper bound on how stale the view is.
+func (a View) KnownFor() time.Duration { return a.broker.KnownFor() }
 
 // QueueStream returns the ARN of a queue's stream, or "" if this node knows no such queue.
 func (a View) QueueStream(arn string) string { return a.queues.StreamOf(arn) }
@@ -52,7 +54,7 @@ func (a View) ResourcePolicy(arn string) string {
 	name, consumer, _ := strings.Cut(name, "/consumer/")
 	consumer, second, _ := strings.Cut(consumer, ":")
 	created, _ := strconv.ParseInt(second, 10, 64) // 0 is whichever bears the name
-	return a.Broker.ResourcePolicy(broker.Resource{
+	return a.broker.ResourcePolicy(broker.Resource{
 		Stream: a.home.Full(realm, name), Consumer: consumer, CreatedSec: created,
 	})
 }
