@@ -81,8 +81,9 @@ class Bookmark:
             raise ValueError(f"{url} has new objects with modification times before the job's bookmark: write them again or reset the bookmark")
         checksum = _checksum(map(_identity, below)) if any(map(_is_plain_file, objects)) else None
         if checksum != old.checksum and any(map(_is_plain_file, below)) and not self._trust_times:
-            raise ValueError(f"files in {url} from before the job's bookmark were deleted or replaced, so some may be unread. "
-                             "If no file arrives with an old modification time, pass --job-bookmark-trust-times true. Otherwise reset the bookmark")
+            raise ValueError(f"files in {url} from before the job's bookmark were deleted or replaced, or the exclusions differ, "
+                             "so some may be unread. If no file arrives with an old modification time, "
+                             "pass --job-bookmark-trust-times true. Otherwise reset the bookmark")
         # Whole minutes compress better.
         next_floor = max(old.floor, (listed_at - _SETTLE_SECONDS) // 60 * 60)
         # A run can read a folder twice, with different exclusions.

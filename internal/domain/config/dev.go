@@ -116,7 +116,7 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 		Parse: Duration(&d.LifecycleDelay, 0, time.Hour),
 	})
 	s.Add(Setting{
-		Name: "shard-limit", Usage: "maximum number of open `SHARDS` per account", Default: "20000",
+		Name: "shard-limit", Usage: "maximum number of open `SHARDS` of all accounts together", Default: "20000",
 		Parse: Int(&d.ShardLimit, 1, 1_000_000),
 	})
 	s.Add(Setting{Name: "region", Usage: "`NAME` of the default region in ARNs", Default: "us-east-1", Parse: Text(&d.Region)})
