@@ -1,11 +1,10 @@
 package resource
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 
 	"github.com/runnel-io/runnel/internal/service/kvdoc"
 	"github.com/runnel-io/runnel/kv"
@@ -18,18 +17,23 @@ var ErrUnchanged = errors.New("the resource needs no change")
 
 // Collection holds the resources of one type, for all accounts and regions. It is safe for concurrent use.
 type Collection[T any] struct {
-	def  Definition[T]
-	env  *service.Env
-	feed *feed[T] // nil unless the collection is watched
-	txn  *kv.Txn  // set by In
+	def Definition[T]
+	*table
+	cached *atomic.Pointer[Snapshot[T]] // nil unless the collection is watched
+	txn    *kv.Txn                      // set by In
 }
 
 // New returns a collection, and writes nothing. A node must create a watched collection only once,
 // because that registers its peer call. Tests of other collections need only env.KV.
 func New[T any](env *service.Env, def Definition[T]) *Collection[T] {
-	c := &Collection[T]{def: def, env: env}
+	c := &Collection[T]{def: def, table: &table{
+		env: env, partition: def.Partition, kind: def.Kind, noun: def.Noun,
+		quota: def.Quota, countKind: def.Layout.CountKind, unique: def.Layout.Unique,
+	}}
 	if def.Watched {
-		c.feed = newFeed(env.Broker, &def)
+		c.feed = c.newFeed(def.Layout.ChangesCall, def.Layout.ChangesKey, def.Layout.EmptyMarker)
+		c.cached = new(atomic.Pointer[Snapshot[T]])
+		c.cached.Store(&Snapshot[T]{})
 	}
 	return c
 }
@@ -52,7 +56,7 @@ func (c *Collection[T]) Main() *Collection[T] {
 }
 
 func (c *Collection[T]) keys(of stream.Realm, name string) [][]byte {
-	return c.def.rowKeys(c.def.key(c.def.Kind, of, name))
+	return rowKeys(c.kind, c.def.Layout.Parts, c.def.key(c.def.Kind, of, name))
 }
 
 func (c *Collection[T]) notFound(of stream.Realm, name string) error {
@@ -113,22 +117,8 @@ func (c *Collection[T]) all(ctx context.Context, prefix []byte) (all []*T, total
 
 // list also returns the size of the main rows.
 func (c *Collection[T]) list(ctx context.Context, prefix []byte, page Page) (found []*T, next string, size int, err error) {
-	items, next, err := kvdoc.Partition{Store: c.env.KV, Name: c.def.Partition}.List(ctx, prefix, page)
-	var keys [][]byte
-	for i := range items {
-		items[i].Key = slices.Concat(prefix, items[i].Key)
-		keys, size = append(keys, c.def.rowKeys(items[i].Key)...), size+len(items[i].Value)
-	}
-	width := 1 + len(c.def.Layout.Parts)
-	if width > 1 { // the main rows are read again, so that each matches its parts
-		for items = nil; len(keys) > 0 && err == nil; {
-			var rows []kv.Item
-			rows, err = c.env.KV.Lookup(ctx, c.def.Partition, keys[:min(len(keys), kv.MaxLookupKeys)])
-			whole := len(rows) - len(rows)%width // a lookup can end early
-			items, keys = append(items, rows[:whole]...), keys[whole:]
-		}
-	}
-	for rows := range slices.Chunk(items, width) {
+	items, next, size, err := c.listRows(ctx, prefix, page, c.def.Layout.Parts)
+	for rows := range slices.Chunk(items, 1+len(c.def.Layout.Parts)) {
 		if v, err := c.def.decode(rows); err != nil {
 			return nil, "", 0, err
 		} else if v != nil {
@@ -256,66 +246,6 @@ func (c *Collection[T]) stage(ctx context.Context, txn *kv.Txn, of stream.Realm,
 	if err != nil {
 		return nil, false, err
 	}
-	c.feed.mark(txn)
-	for i, row := range rows {
-		if values[i] == nil {
-			txn.Delete = append(txn.Delete, row.Key)
-		} else {
-			txn.Put = append(txn.Put, kv.Put{Key: row.Key, Value: values[i]})
-		}
-	}
+	c.write(txn, rows, values)
 	return v, true, nil
-}
-
-// count adds a created or deleted resource to the quota's counter.
-func (c *Collection[T]) count(ctx context.Context, txn *kv.Txn, of stream.Realm, name string, created bool) error {
-	q, kind := c.def.Quota, cmp.Or(c.def.Layout.CountKind, c.def.Kind+"-count")
-	if q.Limit == 0 {
-		return nil
-	}
-	add := kv.Add{Key: kvdoc.Key(kind, of), Delta: -1}
-	if q.AllRegions {
-		add.Key = []byte(kind + "/" + of.Account)
-	}
-	if created {
-		item, err := c.env.KV.Get(ctx, c.def.Partition, add.Key)
-		if err != nil {
-			return err
-		}
-		used := item.Counter()
-		for _, earlier := range txn.Add { // a transaction can create several
-			if bytes.Equal(earlier.Key, add.Key) {
-				used += earlier.Delta
-			}
-		}
-		if used >= q.Limit {
-			return fail(q.Exceeded, of, name, stream.CodeLimitExceeded, "%s %s cannot be created: account %s has reached the limit of %d. Delete one first.", c.def.Noun, name, of.Account, q.Limit)
-		}
-		txn.If, add.Delta = append(txn.If, kv.Condition{Key: add.Key, Revision: item.Revision}), 1
-	}
-	txn.Add = append(txn.Add, add)
-	return nil
-}
-
-// commit tries to resolve an unknown outcome if the layout allows it, because an SDK would repeat the
-// request and be told that its own change is a conflict. Repeating txn is safe: its writes falsify its conditions.
-func (c *Collection[T]) commit(ctx context.Context, txn kv.Txn) error {
-	store, partition := c.env.KV, c.def.Partition
-	_, err := store.Commit(ctx, partition, txn)
-	if err == nil || kv.OutcomeUnknown(err) {
-		defer c.feed.announce(ctx)
-	}
-	if !kv.OutcomeUnknown(err) || !c.def.Layout.Unique {
-		return err
-	}
-	if _, again := store.Commit(ctx, partition, txn); again == nil {
-		return nil
-	}
-	if len(txn.Put) > 0 {
-		last := txn.Put[len(txn.Put)-1]
-		if item, readErr := store.Get(ctx, partition, last.Key); readErr == nil && bytes.Equal(item.Value, last.Value) {
-			return nil
-		}
-	}
-	return err
 }

@@ -98,10 +98,10 @@ func (d *Definition[T]) key(kind string, of stream.Realm, names ...string) []byt
 }
 
 // rowKeys returns the keys of all rows of the resource whose main row has the key main.
-func (d *Definition[T]) rowKeys(main []byte) [][]byte {
+func rowKeys(mainKind string, parts []string, main []byte) [][]byte {
 	keys := [][]byte{main}
-	for _, kind := range d.Layout.Parts {
-		keys = append(keys, append([]byte(kind), main[len(d.Kind):]...))
+	for _, kind := range parts {
+		keys = append(keys, append([]byte(kind), main[len(mainKind):]...))
 	}
 	return keys
 }
@@ -131,7 +131,7 @@ func (d Definition[T]) Among(items []kv.Item) (all []*T, _ error) {
 		if !bytes.HasPrefix(item.Key, []byte(d.Kind+"/")) {
 			continue
 		}
-		rows := lists.Map(d.rowKeys(item.Key), func(key []byte) kv.Item { return byKey[string(key)] })
+		rows := lists.Map(rowKeys(d.Kind, d.Layout.Parts, item.Key), func(key []byte) kv.Item { return byKey[string(key)] })
 		v, err := d.decode(rows)
 		if err != nil {
 			return nil, err

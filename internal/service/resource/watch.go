@@ -38,36 +38,34 @@ type Snapshot[T any] struct {
 
 // feed lets nodes follow a collection. Every write changes a marker row, so one small read shows
 // whether a snapshot is current. The writer also calls the other nodes, which only makes them look sooner.
-type feed[T any] struct {
+type feed struct {
 	broker      *broker.Broker
 	call        broker.ServiceCall[cluster.Empty, cluster.Empty]
 	marker      []byte
 	emptyMarker bool
 
-	cached     atomic.Pointer[Snapshot[T]]
 	changed    atomic.Pointer[chan struct{}]
 	announcing atomic.Bool
 }
 
-func newFeed[T any](b *broker.Broker, d *Definition[T]) *feed[T] {
-	call := cmp.Or(d.Layout.ChangesCall, string(d.Partition)+"/"+d.Kind+".changed")
-	f := &feed[T]{
-		broker: b, call: broker.ServiceCall[cluster.Empty, cluster.Empty](call),
-		marker: []byte(cmp.Or(d.Layout.ChangesKey, d.Kind+"-changes")), emptyMarker: d.Layout.EmptyMarker,
+func (t *table) newFeed(changesCall, changesKey string, emptyMarker bool) *feed {
+	call := cmp.Or(changesCall, string(t.partition)+"/"+t.kind+".changed")
+	f := &feed{
+		broker: t.env.Broker, call: broker.ServiceCall[cluster.Empty, cluster.Empty](call),
+		marker: []byte(cmp.Or(changesKey, t.kind+"-changes")), emptyMarker: emptyMarker,
 	}
-	f.cached.Store(&Snapshot[T]{})
 	f.changed.Store(new(make(chan struct{})))
-	f.call.Handle(b, func(context.Context, cluster.Empty) (cluster.Empty, error) {
+	f.call.Handle(f.broker, func(context.Context, cluster.Empty) (cluster.Empty, error) {
 		f.notify()
 		return cluster.Empty{}, nil
 	})
 	return f
 }
 
-func (f *feed[T]) notify() { close(*f.changed.Swap(new(make(chan struct{})))) }
+func (f *feed) notify() { close(*f.changed.Swap(new(make(chan struct{})))) }
 
 // mark and announce do nothing if f is nil.
-func (f *feed[T]) mark(txn *kv.Txn) {
+func (f *feed) mark(txn *kv.Txn) {
 	if f != nil && f.emptyMarker {
 		txn.Put = append(txn.Put, kv.Put{Key: f.marker})
 	} else if f != nil {
@@ -75,7 +73,7 @@ func (f *feed[T]) mark(txn *kv.Txn) {
 	}
 }
 
-func (f *feed[T]) announce(ctx context.Context) {
+func (f *feed) announce(ctx context.Context) {
 	if f == nil {
 		return
 	}
@@ -103,7 +101,7 @@ func (f *feed[T]) announce(ctx context.Context) {
 func (c *Collection[T]) Changed() <-chan struct{} { return *c.feed.changed.Load() }
 
 // Cached returns the last snapshot that this node has read, without blocking. Watch keeps it current.
-func (c *Collection[T]) Cached() *Snapshot[T] { return c.feed.cached.Load() }
+func (c *Collection[T]) Cached() *Snapshot[T] { return c.cached.Load() }
 
 // Snapshot returns a snapshot that has every write that was complete when it was called. It reads one small
 // row if nothing has changed. In a transaction, it adds the condition that no resource has changed.
@@ -122,7 +120,7 @@ func (c *Collection[T]) Snapshot(ctx context.Context) (*Snapshot[T], error) {
 	if s.All, s.Bytes, err = c.Main().all(ctx, []byte(c.def.Kind+"/")); err != nil {
 		return nil, err
 	}
-	c.feed.cached.Store(s)
+	c.cached.Store(s)
 	return s, nil
 }
 
