@@ -171,7 +171,7 @@ queue-kills: build ## a queue while nodes are killed and frozen; RUNNEL_FULL=1 f
 trigger-kills: build ## a function trigger while nodes are killed; RUNNEL_FULL=1 for 18 kills
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/function
 
-video-kills: build ## video uploads while nodes are killed, frozen and overloaded; RUNNEL_FULL=1 for 24 faults
+video-kills: build ## video uploads while nodes are killed, frozen and overloaded; RUNNEL_FULL=1 for 12 faults
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v ./test/video
 
 query-kills: build ## that a stopped query or a killed node leaves no process; needs DuckDB

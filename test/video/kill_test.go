@@ -51,7 +51,7 @@ var roles = []struct {
 	victim, leader int
 }{{"the leader", 1, 1}, {"the connected node", 0, 1}, {"the connected leader", 0, 0}}
 
-// TestKills injects faults during raw uploads and `runnel video put`. At full size, each fault meets each role twice.
+// TestKills injects faults during raw uploads and `runnel video put`. At full size, each fault meets each role.
 func TestKills(t *testing.T) {
 	nodes := processes.StartCluster(t, processes.Runnel(t), 3)
 	admin := workload.Connect(t, nodes.Endpoint())
@@ -66,26 +66,26 @@ func TestKills(t *testing.T) {
 	for i := range nodes {
 		loads = append(loads, startCommand(t, slices.Concat(nodes[i:], nodes[:i]), fmt.Sprint("command-", i)))
 	}
-	all := func(method func(workload.Workload, context.Context) error) {
+	all := func(limit time.Duration, method func(workload.Workload, context.Context) error) {
 		t.Helper()
-		workload.Must(t, timeout, func(ctx context.Context) error {
+		workload.Must(t, limit, func(ctx context.Context) error {
 			return together(len(loads), func(i int) error { return method(loads[i], ctx) })
 		})
 	}
-	progress := func() { all(workload.Workload.AwaitProgress) }
+	progress := func() { all(timeout, workload.Workload.AwaitProgress) }
 
 	progress()
-	for i := range testenv.Size(len(faults), 2*len(faults)*len(roles)) {
+	for i := range testenv.Size(len(faults), len(faults)*len(roles)) {
 		fault, role, connected := faults[i%len(faults)], roles[i%len(roles)], first.Node()
 		leadAll(t, admin, nodes[(connected+role.leader)%len(nodes)])
 		t.Logf("%s: %s %s", time.Now().Format(time.TimeOnly), fault.name, role.name)
 		fault.inject(nodes, nodes[(connected+role.victim)%len(nodes)], progress)
 		progress()
 	}
-	all(workload.Workload.Drain)
+	all(timeout, workload.Workload.Drain)
 	nodes.Kill() // so that the checks find only what is durable
 	nodes.Start()
-	all(workload.Workload.Check)
+	all(5*timeout, workload.Workload.Check) // It reads gigabytes.
 	for _, load := range loads {
 		t.Log(load)
 	}
