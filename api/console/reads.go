@@ -42,6 +42,7 @@ func (h *handler) serveRead(w http.ResponseWriter, r *http.Request, s auth.Sessi
 	switch name := r.URL.Query().Get("FunctionName"); {
 	case service == "kinesisvideo":
 		call.Header.Set("Content-Type", "application/json")
+		call.Header.Set("X-Runnel-Video-Only", r.Header.Get("X-Runnel-Video-Only"))
 		call.URL.Path += strings.ToLower(operation[:1]) + operation[1:]
 	case service != "lambda":
 		call.Header.Set("Content-Type", "application/x-www-form-urlencoded")

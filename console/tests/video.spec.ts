@@ -23,7 +23,7 @@ const frames = (page: Page) =>
 async function camera(node: RunnelNode, encoder: string, key?: AccessKey) {
   const name = unique("door");
   const file = join(node.directory, `${name}.mkv`);
-  ffmpeg(...`-f lavfi -i testsrc2=160x90:20 -f lavfi -i sine -t 1 -c:v ${encoder} -c:a aac`.split(" "), file);
+  ffmpeg(...`-f lavfi -i testsrc2=160x90:20 -f lavfi -i sine -t 1 -c:a aac -c:v ${encoder}`.split(" "), file);
   const cli = (...args: string[]) => node.cli(["video", ...args, "--region", "eu-west-1"], { key });
   await cli("create", name);
   return { name, file, record: (at: number) => cli("put", name, file, "--start", new Date(at).toISOString()) };
@@ -49,6 +49,7 @@ test("plays live video, shows a gap, and plays and saves a past minute", async (
   await expect(main).toContainText(new RegExp(`Showing \\S+ ${clock(31)}`));
   expect(await frames(page)).toBeGreaterThan(20);
   await expect(main).toContainText(`1 gap: ${clock(1)} to ${clock(31)} (30 s)`);
+  await expect(main).toContainText(`No video since ${clock(32)}`);
   await screenshots(page, "video-live");
 
   await timeline.press("Home");
@@ -76,11 +77,13 @@ test("plays live video, shows a gap, and plays and saves a past minute", async (
   await expect(timeline).toHaveAttribute("aria-valuetext", "Live");
 });
 
-test("names a codec that the browser lacks", async ({ page, node }) => {
+test("names a codec that the browser lacks, and leaves out sound that MP4 cannot hold", async ({ page, node }) => {
   // Chromium decodes H.265 only with a GPU, which the tests turn off.
-  const { name, record } = await camera(node, "libx265 -x265-params log-level=error");
-  await record(Date.now());
+  const { name, record } = await camera(node, "libx265 -x265-params log-level=error -c:a pcm_alaw");
+  await record(Date.now() - 2000);
   await page.goto(`video/${name}?region=eu-west-1`);
   await expect(page.getByRole("main").getByRole("alert")).toContainText("This browser cannot play H.265");
+  await page.getByRole("button", { name: "Save the last minute" }).click();
+  await expect(page.getByText("The clip has no sound")).toBeVisible();
   await screenshots(page, "video-codec");
 });

@@ -1,9 +1,9 @@
 import { useRef, useState } from "preact/hooks";
 import { AwsError, isNotFound, useStream } from "../../api";
-import { Empty, ErrorNotice } from "../../ui";
-import { call } from "./api";
-import { type Mark, playSession, skipHole, sleep } from "./hls";
-import { findMinute, selector, type Source, type Span } from "./recordings";
+import { Empty, ErrorNotice, Notice } from "../../ui";
+import { isUnsupported, post } from "./api";
+import { type Mark, playSession, skipHole, sleep, SoundStopped } from "./hls";
+import { findMinute, minute, selector, type Source, type Span } from "./recordings";
 
 interface Props {
   source: Source;
@@ -13,7 +13,7 @@ interface Props {
   onTime: (time?: number) => void;
 }
 
-async function openSession(source: Source, span: Span | undefined, signal: AbortSignal) {
+async function openSession(source: Source, span: Span | undefined, videoOnly: boolean, signal: AbortSignal) {
   const input = {
     StreamName: source.name,
     PlaybackMode: span ? "ON_DEMAND" : "LIVE",
@@ -22,34 +22,41 @@ async function openSession(source: Source, span: Span | undefined, signal: Abort
     DisplayFragmentTimestamp: "ALWAYS",
     Expires: 3600,
   };
-  const session = await call<{ HLSStreamingSessionURL: string }>("GetHLSStreamingSessionURL", input, signal);
-  return session.HLSStreamingSessionURL;
+  const response = await post("GetHLSStreamingSessionURL", input, signal, videoOnly);
+  return ((await response.json()) as { HLSStreamingSessionURL: string }).HLSStreamingSessionURL;
 }
 
 export function Player({ source, at, onTime }: Props) {
   const ref = useRef<HTMLVideoElement>(null);
   const marks = useRef<Mark[]>([]);
   const [missing, setMissing] = useState(false);
+  const [silent, setSilent] = useState(false);
   const [undecodable, setUndecodable] = useState("");
 
   async function* play(signal: AbortSignal) {
     const span = at ? await findMinute(source, at, signal) : undefined;
-    for (let pause = 0; ; pause = 1000) {
+    let videoOnly = false;
+    const opened: number[] = [];
+    for (;;) {
       marks.current = [];
       onTime();
-      await sleep(pause, signal);
       try {
-        const url = await openSession(source, span, signal);
+        const url = await openSession(source, span, videoOnly, signal);
+        opened.push(Date.now());
         setMissing(false);
+        setSilent(videoOnly);
         const next = ref.current && (yield* playSession(ref.current, url, signal));
         if (!next) return;
         if (span) span.from = Math.max(next, span.from + 1);
       } catch (error) {
-        // A live session that has worked has probably expired.
-        const renew = !at && marks.current.length > 0 && error instanceof AwsError;
-        if (!renew && !isNotFound(error)) throw error;
-        setMissing(!renew);
+        const mayHaveExpired = !at && marks.current.length > 0 && error instanceof AwsError;
+        if (!videoOnly && (error instanceof SoundStopped || isUnsupported(error))) videoOnly = true;
+        else if (isNotFound(error)) setMissing(true);
+        else if (!mayHaveExpired) throw error;
       }
+      // An account has a limited number of sessions, so a player that keeps losing them slows down.
+      const recent = opened.filter((time) => time > Date.now() - 5 * minute).length;
+      await sleep(Math.max(1000, 125 * 2 ** recent), signal);
     }
   }
   const { error, restart } = useStream(play, (mark) => marks.current.push(mark), [source.name, source.clock, at]);
@@ -61,6 +68,7 @@ export function Player({ source, at, onTime }: Props) {
   return (
     <>
       <ErrorNotice error={undecodable || error} retry={restart} />
+      {silent && !missing && !error && <Notice>Playing without sound, which is interrupted or is not AAC.</Notice>}
       <div class="video-screen">
         <video
           ref={ref}

@@ -25,7 +25,15 @@ function TimeForm() {
   }
   return (
     <form class="row" onSubmit={submit}>
-      <Input label="Start time" name="time" type="datetime-local" step={1} required defaultValue={initial} />
+      <Input
+        label="Start time"
+        name="time"
+        type="datetime-local"
+        step={1}
+        max="9999-12-31T23:59"
+        required
+        defaultValue={initial}
+      />
       <Button type="submit">Go</Button>
     </form>
   );

@@ -1,5 +1,5 @@
-import { fmt } from "../../ui";
-import { minuteFrom, type Span } from "./recordings";
+import { fmt, Notice } from "../../ui";
+import { maxFragmentMs, minute, type Span } from "./recordings";
 
 interface Props {
   view: Span;
@@ -19,6 +19,8 @@ export function Timeline({ view, spans, at, playhead, onPick }: Props) {
   const length = view.to - view.from;
   const value = at ?? view.to;
   const gaps = spans.slice(1).map((span, i) => ({ from: spans[i]?.to ?? 0, to: span.from }));
+  const tail = { from: spans.at(-1)?.to ?? Infinity, to: Math.min(view.to, Date.now()) };
+  const stopped = tail.to - tail.from > maxFragmentMs; // A shorter tail may still be on its way.
   const recorded = spans.some(({ from, to }) => from <= value && value < to);
   const place = ({ from, to }: Span) => ({
     left: `${((from - view.from) / length) * 100}%`,
@@ -29,8 +31,8 @@ export function Timeline({ view, spans, at, playhead, onPick }: Props) {
     const targets: Record<string, number | undefined> = {
       ArrowLeft: value - 10_000,
       ArrowDown: value - 10_000,
-      ArrowRight: value + 10_000,
-      ArrowUp: value + 10_000,
+      ArrowRight: at && at + 10_000,
+      ArrowUp: at && at + 10_000,
       PageDown: spans.findLast(({ from }) => from < value)?.from ?? at,
       PageUp: spans.find(({ from }) => from > value)?.from ?? at,
       Home: Math.max(spans[0]?.from ?? 0, view.from),
@@ -41,7 +43,7 @@ export function Timeline({ view, spans, at, playhead, onPick }: Props) {
     onPick(targets[event.key]);
   }
   return (
-    <div>
+    <div class="video-history">
       <div
         class="video-timeline"
         role="slider"
@@ -64,7 +66,8 @@ export function Timeline({ view, spans, at, playhead, onPick }: Props) {
         {gaps.map((gap) => (
           <i key={gap.from} class="video-gap" style={place(gap)} title={`Gap: ${describe(gap)}`} />
         ))}
-        {at && <i class="video-choice" style={place(minuteFrom(at))} />}
+        {stopped && <i class="video-gap" style={place(tail)} title={`No video: ${describe(tail)}`} />}
+        {at && <i class="video-choice" style={place({ from: at, to: at + minute })} />}
         {playhead && <i class="video-playhead" style={place({ from: playhead, to: playhead })} />}
       </div>
       <div class="video-axis muted" aria-hidden="true">
@@ -72,6 +75,7 @@ export function Timeline({ view, spans, at, playhead, onPick }: Props) {
           <span key={i}>{fmt.time(view.from + (length * i) / 4)}</span>
         ))}
       </div>
+      {stopped && !at && <Notice tone="warn">No video since {fmt.time(tail.from)}.</Notice>}
       {gaps.length > 0 && (
         <p>
           {fmt.plural(gaps.length, "gap")}

@@ -1,4 +1,4 @@
-import { postAws } from "../../api";
+import { AwsError, postAws } from "../../api";
 
 export interface VideoStream {
   StreamName: string;
@@ -7,8 +7,14 @@ export interface VideoStream {
   CreationTime: number;
 }
 
-export const post = (operation: string, input: object, signal?: AbortSignal) =>
-  postAws(`kinesisvideo/${operation}`, { body: JSON.stringify(input), signal });
+export function post(operation: string, input: object, signal?: AbortSignal, videoOnly = false) {
+  const headers = { "X-Runnel-Video-Only": String(videoOnly) };
+  return postAws(`kinesisvideo/${operation}`, { headers, body: JSON.stringify(input), signal });
+}
+
+/** Reports whether MP4 cannot hold one of the tracks. Many cameras send such sound. */
+export const isUnsupported = (error: unknown) =>
+  error instanceof AwsError && error.type.startsWith("UnsupportedStream");
 
 export const call = async <T>(operation: string, input: object, signal?: AbortSignal) =>
   (await (await post(operation, input, signal)).json()) as T;

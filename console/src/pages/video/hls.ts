@@ -13,6 +13,9 @@ export interface Mark {
   time: number;
 }
 
+/** The sound has stopped while the picture goes on. A browser would wait for it forever. */
+export class SoundStopped extends Error {}
+
 export async function sleep(ms: number, signal: AbortSignal) {
   await new Promise((done) => setTimeout(done, ms));
   signal.throwIfAborted();
@@ -88,7 +91,6 @@ export async function* playSession(video: HTMLVideoElement, url: string, signal:
   const master = await (await get()).text();
   const { media, buffer } = await attach(video, /CODECS="(.*?)"/.exec(master)?.[1]);
   const load = async (uri: string) => append(buffer, await (await get(uri)).arrayBuffer(), signal);
-  const finish = () => media.readyState === "open" && media.endOfStream();
   let last: { sequence: number; init: string } | undefined;
   let seconds = startSeconds;
   for (;;) {
@@ -103,20 +105,19 @@ export async function* playSession(video: HTMLVideoElement, url: string, signal:
       if (!last) await load(segment.init);
       else if (segment.sequence <= last.sequence) continue;
       else if (segment.init !== last.init || segment.sequence > last.sequence + 1) {
-        finish();
+        media.endOfStream();
         while (!live && !video.ended) await sleep(100, signal);
         return segment.start;
       }
       await load(segment.uri);
       last = segment;
       seconds += segment.seconds;
+      if (master.includes("mp4a") && endOf(buffer) < seconds - 2) throw new SoundStopped();
       skipHole(video);
       yield { seconds, time: segment.start + segment.seconds * 1000 } satisfies Mark;
       while (seconds > video.currentTime + readAheadSeconds) await sleep(500, signal);
     }
-    // If the sound has stopped, the browser waits for it unless the stream has ended. The next segment reopens it.
-    if (!live || endOf(buffer) < seconds - 1) finish();
-    if (!live) return;
+    if (!live) return void media.endOfStream();
     await sleep(500, signal);
   }
 }

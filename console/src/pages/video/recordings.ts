@@ -1,9 +1,10 @@
 import { useRef } from "preact/hooks";
 import { useQuery } from "../../api";
 import { download, fmt, toast } from "../../ui";
-import { list, post } from "./api";
+import { isUnsupported, list, post } from "./api";
 
 export const minute = 60_000;
+export const maxFragmentMs = 20_000; // with a margin
 
 /** A stream, and which of its fragments' two timestamps to use. */
 export interface Source {
@@ -17,30 +18,36 @@ export interface Span {
   to: number;
 }
 
-type Fragment = Record<`${Source["clock"]}Timestamp` | "FragmentLengthInMilliseconds" | "FragmentSizeInBytes", number>;
-
-export const minuteFrom = (from: number): Span => ({ from, to: from + minute });
+interface Fragment {
+  ProducerTimestamp: number;
+  ServerTimestamp: number;
+  FragmentLengthInMilliseconds: number;
+  FragmentSizeInBytes: number;
+  RunnelStartsWithoutKeyFrame?: boolean;
+}
 
 export const selector = ({ clock }: Source, span?: Span) => ({
   FragmentSelectorType: `${clock.toUpperCase()}_TIMESTAMP`,
   TimestampRange: span && { StartTimestamp: Math.max(span.from, 0) / 1000, EndTimestamp: (span.to - 1) / 1000 },
 });
 
-/** Lists the fragments that overlap a span. The API selects them by their start. */
+/** Lists the fragments that start in a span, in order of time. */
 async function listFragments(source: Source, span: Span, signal?: AbortSignal) {
-  const input = { StreamName: source.name, FragmentSelector: selector(source, { ...span, from: span.from - 20_000 }) };
+  const input = { StreamName: source.name, FragmentSelector: selector(source, span) };
   const fragments = (await list<Fragment>("ListFragments", "Fragments", input, signal)).map((fragment) => {
     const from = Math.round(fragment[`${source.clock}Timestamp`] * 1000);
-    return { from, to: from + fragment.FragmentLengthInMilliseconds, bytes: fragment.FragmentSizeInBytes };
+    return { ...fragment, from, to: from + fragment.FragmentLengthInMilliseconds };
   });
-  return fragments.filter(({ to }) => to > span.from);
+  return fragments.sort((a, b) => a.from - b.from);
 }
 
-/** Returns the minute from a time, extended to the start of the fragment that contains that time. */
+/** Returns the minute from a time, extended back to the key frame that its first picture needs. */
 export async function findMinute(source: Source, at: number, signal?: AbortSignal) {
-  const span = minuteFrom(at);
-  const fragments = await listFragments(source, span, signal);
-  return { ...span, from: Math.min(at, ...fragments.map(({ from }) => from)), fragments };
+  const to = at + minute;
+  const listed = await listFragments(source, { from: at - 5 * minute, to }, signal);
+  const first = listed.findIndex((f) => f.to > at);
+  const from = listed.findLast((f, i) => i <= first && !f.RunnelStartsWithoutKeyFrame)?.from ?? at;
+  return { from, to, fragments: listed.filter((f) => f.from >= from) };
 }
 
 /** Sorts spans, and joins those that are at most a second apart. */
@@ -64,23 +71,29 @@ export function useRecordings(source: Source, length: number, end?: number) {
     // Most polls list only the newest fragments. One each minute also finds late and expired ones.
     const fresh = known.current.key === key && now < known.current.expires;
     const old = fresh ? known.current : { key, expires: now + minute, spans: [] };
-    const from = Math.min(old.spans.at(-1)?.to ?? view.from, view.to);
+    const from = Math.min(old.spans.at(-1)?.to ?? view.from, view.to) - maxFragmentMs;
     const found = await listFragments(source, { from, to: view.to }, signal);
     const spans = join([...old.spans, ...found]).filter((span) => span.to > view.from);
     known.current = { ...old, spans };
     return { view, spans };
   }
-  return useQuery(load, [key], { every: 2000 });
+  return useQuery(load, [key], { every: end && end < Date.now() ? minute : 2000 });
 }
 
 /** Downloads a minute as MP4. It checks the limits first, because GetClip silently drops what exceeds them. */
 export async function saveClip(source: Source, at: number) {
   const { fragments, ...span } = await findMinute(source, at);
-  const tooLarge = fragments.length > 200 || fragments.reduce((sum, f) => sum + f.bytes, 0) > 100e6;
+  const tooLarge = fragments.length > 200 || fragments.reduce((sum, f) => sum + f.FragmentSizeInBytes, 0) > 100e6;
   if (tooLarge)
     throw new Error("This minute exceeds a clip's 200 fragments or 100 MB. Save less with runnel video clip.");
-  const clip = await post("GetClip", { StreamName: source.name, ClipFragmentSelector: selector(source, span) });
+  const input = { StreamName: source.name, ClipFragmentSelector: selector(source, span) };
+  const clip = await post("GetClip", input).catch(async (error) => {
+    if (!isUnsupported(error)) throw error;
+    const silent = await post("GetClip", input, undefined, true);
+    toast("The clip has no sound, because the camera's is not AAC.");
+    return silent;
+  });
   download(`${source.name}-${fmt.dateTime(span.from).replace(/\D/g, "-")}.mp4`, await clip.blob());
   if (Number(clip.headers.get("X-Runnel-Whole-Fragments")) < fragments.length)
-    toast("The clip lacks the frames before its first key frame. Choose an earlier start to include them.");
+    toast("The clip lacks some frames, whose key frame is missing or has expired.");
 }
