@@ -34,6 +34,7 @@ export function Player({ source, at, onTime }: Props) {
   const [undecodable, setUndecodable] = useState("");
 
   async function* play(signal: AbortSignal) {
+    ref.current?.pause(); // The previous choice must not play on if this one has no video.
     const span = at ? await findMinute(source, at, signal) : undefined;
     let videoOnly = false;
     const opened: number[] = [];

@@ -97,10 +97,7 @@ export async function* playSession(video: HTMLVideoElement, url: string, signal:
     const playlist = await (await get(master.trim().split("\n").at(-1))).text();
     const live = !playlist.includes("#EXT-X-ENDLIST");
     const all = [...segments(playlist)];
-    // Live video starts near its end, with enough in reserve to last until the next segment.
-    const reserve = Math.max(...all.map((s) => s.seconds)) + 1.5;
-    const edge = all.reduce((sum, s) => sum + s.seconds, -reserve);
-    if (live && !last && edge > 0) video.currentTime = edge;
+    const first = !last;
     for (const segment of all) {
       if (!last) await load(segment.init);
       else if (segment.sequence <= last.sequence) continue;
@@ -112,12 +109,15 @@ export async function* playSession(video: HTMLVideoElement, url: string, signal:
       await load(segment.uri);
       last = segment;
       seconds += segment.seconds;
-      if (master.includes("mp4a") && endOf(buffer) < seconds - 2) throw new SoundStopped();
+      if (master.includes("mp4a") && endOf(buffer) < seconds - segment.seconds - 2) throw new SoundStopped();
       skipHole(video);
       yield { seconds, time: segment.start + segment.seconds * 1000 } satisfies Mark;
       while (seconds > video.currentTime + readAheadSeconds) await sleep(500, signal);
     }
     if (!live) return void media.endOfStream();
+    // Live video starts near its end, with enough in reserve to last until the next segment.
+    const edge = seconds - Math.max(...all.map((s) => s.seconds)) - 1.5;
+    if (first && edge > video.currentTime) video.currentTime = edge;
     await sleep(500, signal);
   }
 }
