@@ -1,5 +1,6 @@
 """`runnel video` records what ffmpeg writes with its default options, on a strict node with unusual ports."""
 
+import functools
 import json
 import os
 import subprocess
@@ -39,6 +40,7 @@ def periods(w, name):
     return [(p["from"], round(p["seconds"])) for p in json.loads(video(w, "list", name, "--output", "json"))]
 
 
+@functools.cache
 def still(seconds, key_interval):
     return ffmpeg("-f", "lavfi", "-i", f"color=size=16x16:rate=1:duration={seconds}", "-c:v", "libx264", "-preset", "ultrafast",
                   "-g", str(key_interval), "-f", "matroska", "-")
@@ -99,8 +101,12 @@ def test_clip_is_whole_or_absent(w, name, tmp_path):
     video(w, "put", name, "--start", "2026-11-26T09:00", media=still(200, 1))
     assert periods(w, name) == [(START, 60), ("2026-11-26T09:00:00.000Z", 200)]
     assert "200 fragments" in video(w, "clip", name, clip, code=2)
-    late = ["--from", "2026-11-26T08:00:25", "--to", "2026-11-26T08:01"]
-    assert "key frame" in video(w, "clip", name, clip, *late, code=1)
     assert not list(tmp_path.iterdir())
-    video(w, "clip", name, clip, *late, "--partial")
-    assert len(frames(str(clip))) == 30
+    video(w, "clip", name, clip, "--from", "2026-11-26T08:00:21", "--to", "2026-11-26T08:00:25")
+    assert len(frames(str(clip))) == 30, "it begins at the previous key frame"
+
+    header, clusters = split(still(60, 30))
+    video(w, "put", name, "--start", "2026-11-26T08:30", media=header + b"".join(clusters[1:]))
+    assert "key frame" in video(w, "clip", name, clip, "--to", "2026-11-26T08:45", code=1)
+    video(w, "clip", name, clip, "--to", "2026-11-26T08:45", "--partial")
+    assert len(frames(str(clip))) == 90

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -52,6 +53,7 @@ type Client struct {
 	Endpoint, Region string
 	HTTP             *http.Client
 	Credentials      aws.CredentialsProvider
+	Header           http.Header // added by Do and Send
 }
 
 var awsHost = regexp.MustCompile(`(?:^|[.-])(?:kinesis|dynamodb)(?:-fips)?\.([a-z]+(?:-[a-z]+)+-\d+)\.(?:(?:vpce\.)?amazonaws\.com(?:\.cn)?|api\.aws)$`)
@@ -103,6 +105,7 @@ func (c *Client) post(ctx context.Context, operation string, body []byte) (*http
 		return nil, stream.Wrap(stream.CodeInvalidArgument, err, "the endpoint is not a URL")
 	}
 	request.Header.Set("Content-Type", c.API.contentType)
+	maps.Copy(request.Header, c.Header)
 	if c.API == Video {
 		request.URL.Path = "/" + strings.ToLower(operation[:1]) + operation[1:]
 	} else {

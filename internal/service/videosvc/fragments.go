@@ -107,6 +107,9 @@ func (s *Service) listFragments(ctx context.Context, r *awsapi.Request, v *store
 			o.Time("ProducerTimestamp", f.ProducerMs)
 			o.Time("ServerTimestamp", f.ServerMs())
 			o.Int("FragmentLengthInMilliseconds", f.DurationMs)
+			if !f.KeyFrame { // not in AWS's model; it lets a client begin a clip early enough
+				o.Bool("RunnelStartsWithoutKeyFrame", true)
+			}
 		})
 		shapes.WriteText(o, "NextToken", base64.StdEncoding.EncodeToString(next))
 	}, err

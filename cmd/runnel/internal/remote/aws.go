@@ -36,6 +36,7 @@ const (
 type AWS struct {
 	*Remote
 	Account string
+	Header  http.Header // added to calls
 
 	address string   // --http
 	urls    []string // the first is in use
@@ -144,7 +145,7 @@ func (s *AWS) NextNode() { s.urls = slices.Concat(s.urls[1:], s.urls[:1]) }
 // Client returns a client for the current node.
 func (s *AWS) Client(api awsjson.API) *awsjson.Client {
 	c := s.aws
-	c.API, c.Endpoint = api, s.urls[0]
+	c.API, c.Endpoint, c.Header = api, s.urls[0], s.Header
 	return &c
 }
 

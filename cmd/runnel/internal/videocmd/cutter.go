@@ -2,8 +2,10 @@ package videocmd
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
+	"path"
 	"slices"
 	"time"
 
@@ -14,6 +16,7 @@ const (
 	minSpan          = 500 * time.Millisecond // stays below five fragments a second if every frame is a key frame
 	maxSpan          = 19 * time.Second       // below PutMedia's limit
 	maxFragmentBytes = 32 << 20
+	dropoutSteps     = 5 // usual intervals between frames
 
 	// epochTimes is the least timestamp that is taken to count from 1970.
 	epochTimes = 30 * 365 * 24 * time.Hour
@@ -49,6 +52,7 @@ func (e extent) fits(h *matroska.Header) bool {
 type cutter struct {
 	start time.Time // --start, or zero
 	emit  func(fragment)
+	warn  func(format string, args ...any)
 
 	header    *matroska.Header
 	lead      matroska.Track // the track that decides the cuts: the first video track, or else the first
@@ -56,6 +60,11 @@ type cutter struct {
 	latest    time.Duration  // the highest time in the lead track
 	reordered bool           // the lead track has B-frames
 	nextTime  time.Duration  // the least time of the next fragment
+
+	step     time.Duration                     // by how much latest last rose
+	lastKeys [matroska.MaxTracks]time.Duration // by the index of the track
+	skipping bool                              // until the next key frame
+	skipped  int                               // frames
 
 	blocks  []block
 	extent  extent
@@ -74,17 +83,23 @@ func (c *cutter) add(b block) error {
 	b.Time += c.offset.Truncate(c.header.Scale)
 	leads := b.Track == c.lead.Number
 	key, advances := leads && (b.Key || c.lead.Type != matroska.Video), leads && b.Time >= c.latest
-	if key && !advances {
-		return fmt.Errorf("the input's time goes back by %v", c.latest-b.Time)
+	if err := c.checkTime(b, key); err != nil {
+		return err
 	}
-	if key && b.Time >= c.nextKey {
-		// Sound that precedes the first picture stays with it.
-		if slices.ContainsFunc(c.blocks, c.leads) {
-			if err := c.flush(); err != nil {
-				return err
-			}
-		}
+	if leads && c.skip(b, key) {
+		return nil
+	}
+	begins := key && b.Time >= c.nextKey
+	if begins {
 		c.nextKey = b.Time + minSpan
+	}
+	// A little sound before the first picture stays with it.
+	begins = begins && (b.Time-c.extent.from > maxGap || slices.ContainsFunc(c.blocks, c.leads))
+	// A dropout inside a fragment would not be listed as a gap.
+	if gap := b.Time - c.extent.to; begins || gap > maxGap && gap/dropoutSteps > c.step {
+		if err := c.flush(); err != nil {
+			return err
+		}
 	}
 	for len(c.blocks) > 0 && !c.extent.with(b).fits(c.header) {
 		n := len(c.blocks)
@@ -96,11 +111,41 @@ func (c *cutter) add(b block) error {
 		}
 	}
 	if advances {
-		c.latest, c.anchor = b.Time, len(c.blocks)
+		c.step, c.latest, c.anchor = b.Time-c.latest, b.Time, len(c.blocks)
 	}
 	c.reordered = c.reordered || leads && !advances
 	c.blocks, c.extent = append(c.blocks, b), c.extent.with(b)
 	return nil
+}
+
+// checkTime looks at key frames and sound, which are never reordered.
+func (c *cutter) checkTime(b block, leadKey bool) error {
+	i := c.header.TrackIndex(b.Track)
+	sound, back := c.header.Tracks[i].Type == matroska.Audio, c.lastKeys[i]-b.Time
+	switch {
+	case leadKey && b.Time < c.latest:
+		return fmt.Errorf("the input's time goes back by %v", c.latest-b.Time)
+	case sound && back > maxGap:
+		return fmt.Errorf("the time of the input's sound goes back by %v", back)
+	case leadKey && !sound && back == 0 && b.Time != 0:
+		return errors.New("the input's time stands still, as it does in ffmpeg's output when the camera's clock steps back")
+	case leadKey || sound:
+		c.lastKeys[i] = b.Time
+	}
+	return nil
+}
+
+// skip reports whether a frame of the lead track is lost: a B-frame that is too early for any fragment, and
+// the frames that may depend on it. Ending the upload would lose more.
+func (c *cutter) skip(b block, key bool) bool {
+	if back := c.latest - b.Time; back > maxSpan && !c.skipping {
+		c.warn("skipping to the next key frame: a B-frame is %v before its neighbor; a time-lapse needs ffmpeg's -bf 0", back)
+		c.skipping = true
+	}
+	if c.skipping = c.skipping && !key; c.skipping {
+		c.skipped += b.Frames
+	}
+	return c.skipping
 }
 
 func (c *cutter) leads(b block) bool { return b.Track == c.lead.Number }
@@ -108,6 +153,11 @@ func (c *cutter) leads(b block) bool { return b.Track == c.lead.Number }
 func (c *cutter) useHeaderOf(b block) error {
 	if c.header == nil && (b.Time < epochTimes || !c.start.IsZero()) {
 		c.offset = time.Duration(cmp.Or(c.start, time.Now()).UnixMilli())*time.Millisecond - b.Time
+	}
+	for _, t := range b.header.Tracks {
+		if c.header == nil && t.Type <= matroska.Audio && !slices.Contains([]string{"AVC", "HEVC", "A_AAC"}, path.Base(t.CodecID)) {
+			c.warn("track %d (%q) is stored, but cannot be played; use ffmpeg's -c:v libx264 for video, or -c:a aac for sound", t.Number, t.CodecID)
+		}
 	}
 	err := c.flush()
 	video := slices.IndexFunc(b.header.Tracks, func(t matroska.Track) bool { return t.Type == matroska.Video })
@@ -142,7 +192,7 @@ func (c *cutter) cut(n int) error {
 	data = slices.Grow(h.AppendCluster(data, at, int64(all.bytes)), all.bytes)
 	for _, b := range c.blocks[:n] {
 		if at-b.Time > maxSpan || !h.MoveBlock(b.element, b.Block, at) {
-			return fmt.Errorf("the time of the input's track %d goes back by %v; a time-lapse needs ffmpeg's -bf 0", b.Track, at-b.Time)
+			return fmt.Errorf("the time of the input's track %d goes back by %v", b.Track, at-b.Time)
 		}
 		data = append(data, b.element...)
 	}

@@ -16,6 +16,9 @@ import (
 // maxGap is the longest time between two fragments that is not shown as a gap.
 const maxGap = time.Second
 
+// maxKeyInterval is how far before a period its key frame is looked for.
+const maxKeyInterval = 5 * time.Minute
+
 // The range of producer times.
 var minTime, maxTime = time.Unix(0, 0), time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
 
@@ -50,34 +53,45 @@ type recording struct {
 	lastStart time.Time
 	fragments int
 	bytes     int64
+	keyless   int  // the fragments before the first that starts with a key frame
+	overlaps  bool // several uploads cover the same time
 }
 
-func (r *recording) add(p period, bytes int64) {
-	if last := len(r.periods) - 1; last < 0 || p.from.Sub(r.periods[last].to) > maxGap {
+func (r *recording) add(p period, bytes int64, keyless bool) {
+	last := len(r.periods) - 1
+	// Fragments of one upload overlap only a little.
+	r.overlaps = r.overlaps || last >= 0 && !keyless && r.periods[last].to.Sub(p.from) > max(p.to.Sub(p.from), minSpan)/2
+	if last < 0 || p.from.Sub(r.periods[last].to) > maxGap {
 		r.periods = append(r.periods, p)
 	} else if p.to.After(r.periods[last].to) {
 		r.periods[last].to = p.to
 	}
 	if !p.from.Equal(r.lastStart) { // playback uses one of the fragments with the same time
+		if keyless && r.keyless == r.fragments {
+			r.keyless++
+		}
 		r.fragments++
 	}
 	r.lastStart, r.bytes = p.from, r.bytes+bytes
 }
 
-// recorded describes the fragments that overlap a period. It stops once it has found more than limit.
-func (s session) recorded(ctx context.Context, name string, wanted period, limit int) (found recording, _ error) {
+// recorded describes the fragments that overlap a period and, with fromKey, the earlier ones that are needed
+// to decode them. It stops once it has found more than limit.
+func (s session) recorded(ctx context.Context, name string, wanted period, fromKey bool, limit int) (found recording, _ error) {
 	from, to := cmp.Or(wanted.from, minTime), cmp.Or(wanted.to, maxTime)
 	if !from.Before(to) {
 		return found, cli.Usage("--from must be earlier than --to")
 	}
 	// The API selects fragments by their start, which would miss the one that contains from.
-	earlier := from.Add(-min(2*maxSpan, from.Sub(minTime)))
+	earlier := from.Add(-min(maxKeyInterval, from.Sub(minTime)))
 	input := object{"StreamName": name, "MaxResults": 1000, "FragmentSelector": selector(earlier, to)}
+	var sinceKey recording // before the period
 	for input["NextToken"] != "" && found.fragments <= limit {
 		var page struct {
 			Fragments []struct {
 				ProducerTimestamp                                 float64
 				FragmentLengthInMilliseconds, FragmentSizeInBytes int64
+				Keyless                                           bool `json:"RunnelStartsWithoutKeyFrame"`
 			}
 			NextToken string
 		}
@@ -87,8 +101,17 @@ func (s session) recorded(ctx context.Context, name string, wanted period, limit
 		for _, f := range page.Fragments { // Runnel lists them in order
 			start := fromSeconds(f.ProducerTimestamp)
 			end := start.Add(time.Duration(max(f.FragmentLengthInMilliseconds, 1)) * time.Millisecond)
-			if end.After(from) && start.Before(to) {
-				found.add(period{start, end}, f.FragmentSizeInBytes)
+			if !f.Keyless || !fromKey || sinceKey.keyless > 0 {
+				sinceKey = recording{}
+			}
+			switch {
+			case !start.Before(to):
+			case found.fragments > 0:
+				found.add(period{start, end}, f.FragmentSizeInBytes, f.Keyless)
+			default:
+				if sinceKey.add(period{start, end}, f.FragmentSizeInBytes, f.Keyless); end.After(from) {
+					found = sinceKey
+				}
 			}
 		}
 		input["NextToken"] = page.NextToken

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"net/http"
 	"os"
 	"strconv"
 	"time"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/domain/awsjson"
+	"github.com/runnel-io/runnel/internal/domain/config"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -31,7 +33,7 @@ const downloadStall = time.Minute
 
 // findWhole is like recorded, but fails unless the period has video and is within the limits.
 func (s session) findWhole(ctx context.Context, name string, wanted period, maxFragments int, maxBytes int64) (recording, error) {
-	found, err := s.recorded(ctx, name, wanted, maxFragments)
+	found, err := s.recorded(ctx, name, wanted, true, maxFragments)
 	switch {
 	case err != nil:
 	case found.fragments == 0:
@@ -43,7 +45,26 @@ func (s session) findWhole(ctx context.Context, name string, wanted period, maxF
 	case found.bytes > maxBytes:
 		err = cli.Usage("the period exceeds the limit of %d MB; shorten it with --from and --to", maxBytes/1e6)
 	}
+	if err == nil && found.overlaps {
+		s.warn("several uploads overlap in that period, so their fragments alternate")
+	}
+	if err == nil && found.keyless > 0 {
+		s.warn("the recording begins without a key frame; what precedes the first one is left out")
+	}
 	return found, err
+}
+
+// bindPlayback is like Bind, and adds --no-audio.
+func (s session) bindPlayback(cmd *cobra.Command, do func(ctx context.Context, args []string) error) *cobra.Command {
+	noAudio := cmd.Flags().Bool("no-audio", false, "leave out the sound, for example if it is not AAC")
+	return s.Bind(cmd, func(ctx context.Context, args []string) error {
+		s.Header = http.Header{"X-Runnel-Video-Only": {strconv.FormatBool(*noAudio)}}
+		err := do(ctx, args)
+		if awsjson.Is(err, "UnsupportedStreamMediaType") && !*noAudio {
+			return &cli.Failure{Code: cli.ExitFailed, Err: err, Hint: "If that track is sound, add --no-audio."}
+		}
+		return err
+	})
 }
 
 func newURL(std cli.Stdio) *cobra.Command {
@@ -54,8 +75,9 @@ func newURL(std cli.Stdio) *cobra.Command {
 		Example: "  ffplay \"$(runnel video url door)\"\n  runnel video url door --from 1h --to 30m",
 	}
 	wanted := periodFlags(cmd)
-	expires := cmd.Flags().Duration("expires", time.Hour, "`DURATION` for which the URL works, from 5m to 12h")
-	return s.Bind(cmd, func(ctx context.Context, args []string) error {
+	expires := time.Hour
+	cmd.Flags().Func("expires", "`DURATION` for which the URL works, from 5m to 12h (default: 1h)", config.Duration(&expires, 5*time.Minute, 12*time.Hour))
+	return s.bindPlayback(cmd, func(ctx context.Context, args []string) error {
 		input := object{
 			"StreamName": args[0], "Expires": int(expires.Seconds()), "PlaybackMode": "LIVE",
 			"DiscontinuityMode": "ON_DISCONTINUITY", "HLSFragmentSelector": object{"FragmentSelectorType": "SERVER_TIMESTAMP"},
@@ -89,7 +111,9 @@ FILE is created or replaced only when the clip is complete.`,
 	}
 	wanted := periodFlags(cmd)
 	partial := cmd.Flags().Bool("partial", false, "save the clip even if some of its frames cannot be decoded")
-	return s.Bind(cmd, func(ctx context.Context, args []string) error { return s.clip(ctx, args[0], args[1], *wanted, *partial) })
+	return s.bindPlayback(cmd, func(ctx context.Context, args []string) error {
+		return s.clip(ctx, args[0], args[1], *wanted, *partial)
+	})
 }
 
 func (s session) clip(ctx context.Context, name, path string, wanted period, partial bool) error {
@@ -109,12 +133,12 @@ func (s session) clip(ctx context.Context, name, path string, wanted period, par
 	if err = cmp.Or(err, file.Sync(), file.Close()); err != nil {
 		return fmt.Errorf("%s was not written: %w", path, err)
 	}
-	if whole < found.fragments {
-		problem := fmt.Sprintf("the clip lacks frames of %s, whose key frame is outside the period or has expired", cli.Plural(found.fragments-whole, "fragment"))
+	if missing := found.fragments - found.keyless - whole; missing > 0 {
+		problem := fmt.Sprintf("the clip lacks frames of %s, whose key frame is missing or has expired", cli.Plural(missing, "fragment"))
 		if !partial {
-			return &cli.Failure{Code: cli.ExitFailed, Err: errors.New(problem), Hint: "Nothing was written. Use an earlier --from, or add --partial."}
+			return &cli.Failure{Code: cli.ExitFailed, Err: errors.New(problem), Hint: "Nothing was written. Choose another period, or add --partial."}
 		}
-		fmt.Fprintln(s.Err, "warning:", problem)
+		s.warn("%s", problem)
 	}
 	return s.Done(os.Rename(file.Name(), path), "saved %s: %s to %s, %s", path,
 		cli.Moment(found.periods[0].from), cli.Moment(found.periods[len(found.periods)-1].to), cli.Plural(len(found.periods)-1, "gap"))

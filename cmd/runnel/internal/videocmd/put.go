@@ -28,6 +28,8 @@ const (
 	cameraExample = "  ffmpeg -i rtsp://camera/stream -c:v copy -c:a aac -f matroska - | runnel video put door"
 )
 
+var errSkipped = errors.New("not all of the input was stored")
+
 func newPut(std cli.Stdio) *cobra.Command {
 	s := newSession(std)
 	cmd := &cobra.Command{
@@ -57,7 +59,13 @@ code is 0 only if all the input was stored.`,
 			return err
 		}
 		out := &sender{nodes: s, stream: info, timeout: *timeout, observe: s.Retries.Observe}
-		err = upload(ctx, in, start, out)
+		if start.IsZero() {
+			// The error is ignored, because a camera's key need not be allowed to list.
+			if later, _ := s.recorded(ctx, args[0], period{from: time.Now()}, false, 0); later.fragments > 0 {
+				s.warn("%s already has video after the current time, which this upload may overlap; give files a --start", args[0])
+			}
+		}
+		err = upload(ctx, in, &cutter{start: start, emit: out.enqueue, warn: s.warn}, out)
 		if out.stored > 0 {
 			s.Say("stored %s (%s) in %s, starting at %s", cli.Plural(out.stored, "fragment"), cli.Size(out.storedBytes), args[0], cli.Moment(out.first))
 		}
@@ -69,15 +77,15 @@ code is 0 only if all the input was stored.`,
 func explain(cmd *cobra.Command, out *sender, err error) error {
 	if err == nil && out.stored == 0 {
 		return errors.New("the input has no frames")
-	} else if err == nil {
-		return nil
+	} else if err == nil || errors.Is(err, errSkipped) {
+		return err
 	}
 	code, hint := cli.Classify(cmd, err)
 	switch {
 	case errors.Is(err, errSuperseded):
 		code, hint = cli.ExitInUse, "A stream takes one upload at a time. Give each camera its own stream."
 	case errors.Is(err, matroska.ErrInvalid) || errors.Is(err, matroska.ErrTooManyTracks):
-		hint = `Convert the input with "ffmpeg -i INPUT -c copy -sn -f matroska -".`
+		hint = `Convert the input with "ffmpeg -i INPUT -c:v copy -c:a aac -sn -f matroska -".`
 	case code == cli.ExitUnavailable:
 		hint = `Check the nodes with "runnel cluster status".`
 	}
@@ -92,13 +100,28 @@ func explain(cmd *cobra.Command, out *sender, err error) error {
 
 // upload returns nil once all the input is stored. After a fault in the input or the end of interrupt, it
 // still stores the frames that it has read.
-func upload(interrupt context.Context, in io.Reader, start time.Time, out *sender) (err error) {
+func upload(interrupt context.Context, in io.Reader, cut *cutter, out *sender) (err error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(interrupt))
 	defer cancel()
-	blocks, cut, ticks := make(chan block), cutter{start: start, emit: out.enqueue}, time.Tick(tick)
+	blocks, ticks := make(chan block), time.Tick(tick)
 	go readBlocks(ctx, in, blocks)
 
 	var inputErr error
+	add := func(b block) {
+		if inputErr = cmp.Or(inputErr, b.err); inputErr == nil {
+			inputErr = cut.add(b)
+		}
+		if inputErr != nil {
+			inputErr = cmp.Or(cut.flush(), inputErr)
+		}
+	}
+	if cut.start.IsZero() {
+		var first []block
+		first, cut.start = probe(interrupt, blocks)
+		for _, b := range first {
+			add(b)
+		}
+	}
 	var sinceBlock, sinceSignal time.Duration
 	for err == nil && (inputErr == nil || len(out.queue) > 0) {
 		input := blocks
@@ -107,9 +130,8 @@ func upload(interrupt context.Context, in io.Reader, start time.Time, out *sende
 		}
 		select {
 		case b := <-input:
-			if inputErr, sinceBlock = b.err, 0; inputErr == nil {
-				inputErr = cut.add(b)
-			}
+			add(b)
+			sinceBlock = 0
 		case a := <-out.send(ctx):
 			err = out.receive(a)
 		case <-ticks:
@@ -120,21 +142,21 @@ func upload(interrupt context.Context, in io.Reader, start time.Time, out *sende
 			case sinceSignal > sendAfterSignal:
 				return context.Cause(interrupt)
 			case sinceSignal > readAfterSignal:
-				inputErr = cmp.Or(inputErr, context.Cause(interrupt))
+				add(block{err: context.Cause(interrupt)})
 			case sinceBlock > pauseAfter:
 				inputErr = cut.pause()
 			}
 			err = out.checkProgress()
 		}
-		if inputErr != nil {
-			inputErr = cmp.Or(cut.flush(), inputErr)
-		}
 	}
 	if err == nil && out.request != nil {
 		out.request.finish()
 	}
-	if inputErr == io.EOF {
-		return err
+	switch {
+	case err != nil || inputErr != io.EOF:
+		return cmp.Or(err, inputErr)
+	case cut.skipped > 0:
+		return fmt.Errorf("%w: skipped %s", errSkipped, cli.Plural(cut.skipped, "frame"))
 	}
-	return cmp.Or(err, inputErr)
+	return nil
 }

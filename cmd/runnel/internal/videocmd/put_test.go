@@ -91,7 +91,7 @@ func (n *fakeNodes) serve(w io.WriteCloser, body io.ReadCloser, fault string) {
 
 func (n *fakeNodes) upload(ctx context.Context, in io.Reader) error {
 	out := &sender{nodes: n, stream: streamInfo{DataRetentionInHours: 1}, timeout: time.Minute, observe: func(time.Time, error) {}}
-	return upload(ctx, io.MultiReader(bytes.NewReader(mk.Header(mk.AAC, mk.H264)), in), start, out)
+	return upload(ctx, io.MultiReader(bytes.NewReader(mk.Header(mk.AAC, mk.H264)), in), &cutter{start: start, emit: out.enqueue, warn: func(string, ...any) {}}, out)
 }
 
 func (n *fakeNodes) expect(t *testing.T, want string) {
@@ -109,7 +109,10 @@ func TestCuts(t *testing.T) {
 		"only key frames":     "K0 K200 K400 | K600 K800",
 		"open GOP":            "K0 p880 | K1000 p920 p960",
 		"rare key frames":     "K0 p10000 | p20000 | K20040",
-		"B-frames stay whole": "K0 p80 p40 | p18990 a19010 p18950",
+		"B-frames stay whole": "K0 p9000 p4000 | p18990 a19010 p18950",
+		"dropout":             "K0 p80 p40 | p18990 a19010 p18950",
+		"short dropout":       "K0 p40 | a8000 p8010",
+		"pictures resume":     "K0 | a20000 a22000 | K22010",
 		"sound goes on alone": "K0 a10000 | a20000 a30000 | a40000",
 		"time jumps":          "K0 p40 | p3600000",
 	} {
@@ -133,13 +136,15 @@ func TestFaults(t *testing.T) {
 		stored, err string
 		moves       int
 	}{
-		"failover":       {[]string{"broken", "freeze", `,"ErrorId":5001`}, nil, all, "<nil>", 3},
-		"newer upload":   {[]string{"freeze", superseded}, nil, "K0 | K1000", "newer upload", 1},
-		"own orphan":     {[]string{"mute", superseded, superseded}, nil, "K0 | K1000", "newer upload", 1},
-		"rejected":       {[]string{`,"ErrorId":4008,"ErrorCode":"STREAM_NOT_ACTIVE"`}, nil, "K0", "STREAM_NOT_ACTIVE", 0},
-		"truncated":      {nil, clusters("p3040")[:35], all, "truncated", 0},
-		"far B-frame":    {nil, clusters("p40000 p10000"), all + " | p40000", "-bf 0", 0},
-		"time goes back": {nil, clusters("K0"), all, "goes back by 3s", 0},
+		"failover":          {[]string{"broken", "freeze", `,"ErrorId":5001`}, nil, all, "<nil>", 3},
+		"newer upload":      {[]string{"freeze", superseded}, nil, "K0 | K1000", "newer upload", 1},
+		"own orphan":        {[]string{"mute", superseded, superseded}, nil, "K0 | K1000", "newer upload", 1},
+		"rejected":          {[]string{`,"ErrorId":4008,"ErrorCode":"STREAM_NOT_ACTIVE"`}, nil, "K0", "STREAM_NOT_ACTIVE", 0},
+		"truncated":         {nil, clusters("p3040")[:35], all, "truncated", 0},
+		"far B-frame":       {nil, clusters("p40000 p10000 p40080 K41000"), all + " | p40000 | K41000", "skipped 2 frames", 0},
+		"time stands still": {nil, clusters("K3000"), all, "stands still", 0},
+		"sound goes back":   {nil, clusters("a3000 a0"), all + " a3000", "goes back by 3s", 0},
+		"time goes back":    {nil, clusters("K0"), all, "goes back by 3s", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -152,6 +157,18 @@ func TestFaults(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestProbeAllowsForBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		blocks, want := make(chan block, 3), time.Now().Add(-4*time.Second)
+		for i := range time.Duration(3) {
+			blocks <- block{Block: matroska.Block{Time: i * 2 * time.Second}}
+		}
+		if read, got := probe(t.Context(), blocks); len(read) != 3 || !got.Equal(want) {
+			t.Errorf("%d blocks from %v, want %v", len(read), got, want)
+		}
+	})
 }
 
 func TestPauseAndInterrupt(t *testing.T) {

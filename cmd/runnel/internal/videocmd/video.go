@@ -3,6 +3,7 @@ package videocmd
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"strconv"
 	"time"
@@ -34,6 +35,10 @@ func newSession(std cli.Stdio, outputs ...string) session {
 	return session{remote.NewAWS(std, "runnel video", remote.Resource{
 		ListHint: `Run "runnel video list" to list the video streams, or "runnel video list NAME" for the recorded periods of one.`,
 	}, outputs...)}
+}
+
+func (s session) warn(format string, args ...any) {
+	fmt.Fprintf(s.Err, "warning: "+format+"\n", args...)
 }
 
 var oneStream = cli.OneArg("specify one video stream")
@@ -120,7 +125,7 @@ func newList(std cli.Stdio) *cobra.Command {
 }
 
 func (s session) printPeriods(ctx context.Context, name string, wanted period) error {
-	found, err := s.recorded(ctx, name, wanted, math.MaxInt)
+	found, err := s.recorded(ctx, name, wanted, false, math.MaxInt)
 	if err != nil {
 		return err
 	}
