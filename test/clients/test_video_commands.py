@@ -110,3 +110,9 @@ def test_clip_is_whole_or_absent(w, name, tmp_path):
     assert "key frame" in video(w, "clip", name, clip, "--to", "2026-11-26T08:45", code=1)
     video(w, "clip", name, clip, "--to", "2026-11-26T08:45", "--partial")
     assert len(frames(str(clip))) == 90
+
+
+def test_overlapping_uploads_are_reported(w, name):
+    video(w, "put", name, media=still(60, 30))
+    assert b"may overlap" in begin(w, "video", "put", name).communicate(still(60, 30), timeout=120)[1]
+    assert b"uploads overlap" in begin(w, "video", "url", name, "--from", "1h").communicate(timeout=120)[1]
