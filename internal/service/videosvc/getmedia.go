@@ -107,15 +107,13 @@ func (d *download) follow(ctx context.Context, at position) (position, error) {
 	return at, nil
 }
 
-// noteSkipped reports an unreadable fragment, unless it has just expired.
+// noteSkipped counts an unreadable fragment, unless it has just expired.
 func (d *download) noteSkipped(ctx context.Context, f store.Fragment) {
 	if _, err := d.store.Find(ctx, d.stream, f.Number); err == store.ErrGone {
 		return
 	}
 	d.lostFragments.Add(1)
-	if d.lost++; d.lost == 1 {
-		d.env.Logger.Warn("GetMedia skips fragments whose data is missing", "stream", d.stream.ARN(), "first", formatNumber(f.Number))
-	}
+	d.lost++
 }
 
 func (s *Service) getFragmentList(ctx context.Context, w http.ResponseWriter, r *awsapi.Request, v *store.Stream) error {
@@ -168,7 +166,7 @@ func (d *download) copyFragment(ctx context.Context, f store.Fragment) error {
 	defer d.readers.share.Release(held)
 	payload, err := d.open(ctx, d.stream, f)
 	if err == nil && !d.afterChunk {
-		// The last response may have failed at a hole in this fragment. Finding it first lets this one go past.
+		// A response of another node may have failed at a hole in this fragment. Finding it first lets this one go past.
 		if _, err = io.Copy(io.Discard, payload); err == nil {
 			payload, err = d.open(ctx, d.stream, f)
 		}
