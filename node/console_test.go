@@ -244,3 +244,12 @@ func TestConsoleOff(t *testing.T) {
 		t.Errorf("gRPC-Web is served: %s", resp.Status)
 	}
 }
+
+func TestConsoleDoesNotUseTheQuotaForDescribingDeliveries(t *testing.T) {
+	t.Parallel()
+	u := startConsole(t, func(cfg *node.Config) { cfg.Broker.Quotas = true })
+	for range 30 {
+		u.wantCode(u.grpc("DeliveryService/DescribeDelivery", &runnelv1.DescribeDeliveryRequest{Name: "none"}), codes.NotFound)
+		u.wantCode(u.grpc("DeliveryStatusService/GetDeliveryStatus", &runnelv1.GetDeliveryStatusRequest{Name: "none"}), codes.NotFound)
+	}
+}
