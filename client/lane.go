@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,10 +14,13 @@ import (
 )
 
 const (
-	// sharedInFlight is how many messages of shared Puts are under way at once. While
+	// sharedInFlight is how many messages of shared Puts a stream has under way. While
 	// they are, further Puts gather in the next one: batches grow with the load and
 	// nobody waits for a timer.
 	sharedInFlight = 4
+	// sharedPerLane limits those of all streams together. It is half of what a server works on
+	// for one put stream, so batches do not queue behind them.
+	sharedPerLane = 16
 	// sharedWorth is how large a message must be to be sent while another one is under
 	// way: many small ones cost more than they save time.
 	sharedWorth = 128 << 10
@@ -190,15 +194,16 @@ func (l *lane) take(s *session) *call {
 	if l.session != s {
 		return nil // it has ended: what is queued is the next one's
 	}
-	share := len(l.shareds) > 0 && (s.shared == 0 || s.shared < sharedInFlight && len(*l.shareds[0].entries) >= sharedWorth)
+	next := l.nextShared(s)
 	var c *call
 	switch {
-	case share && (len(l.manys) == 0 || l.shareds[0].id < l.manys[0].id):
-		c, l.shareds = l.shareds[0], l.shareds[1:]
+	case next >= 0 && (len(l.manys) == 0 || l.shareds[next].id < l.manys[0].id):
+		c = l.shareds[next]
+		l.shareds = slices.Delete(l.shareds, next, next+1)
 		if l.open[c.stream] == c {
 			delete(l.open, c.stream)
 		}
-		s.shared++
+		s.shared = append(s.shared, c.stream)
 	case len(l.manys) > 0:
 		c, l.manys = l.manys[0], l.manys[1:]
 	default:
@@ -211,6 +216,31 @@ func (l *lane) take(s *session) *call {
 	c.place = s.sent
 	s.flying[c.id] = c
 	return c
+}
+
+// nextShared returns the index of the oldest shared message that may be sent, or -1. A message has
+// records of one stream, so it waits only for that stream's messages. l.mu is held.
+func (l *lane) nextShared(s *session) int {
+	if len(s.shared) >= sharedPerLane {
+		return -1
+	}
+	held := make([]string, 0, sharedPerLane) // streams whose oldest message waits, and must not be overtaken
+	for i, c := range l.shareds {
+		if slices.Contains(held, c.stream) {
+			continue
+		}
+		flying := 0
+		for _, name := range s.shared {
+			if name == c.stream {
+				flying++
+			}
+		}
+		if flying == 0 || flying < sharedInFlight && len(*c.entries) >= sharedWorth {
+			return i
+		}
+		held = append(held, c.stream)
+	}
+	return -1
 }
 
 // unqueue takes all messages that wait.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"runtime"
+	"slices"
 	"strconv"
 	"time"
 
@@ -29,7 +30,7 @@ type session struct {
 
 	// Guarded by lane.mu.
 	flying map[uint64]*call // sent, not answered
-	shared int              // how many of them are shared
+	shared []string         // the stream of each shared one
 	sent   uint64           // how many there have been
 	taken  time.Time        // when the last of them was
 
@@ -133,7 +134,8 @@ func (s *session) landed(id uint64) *call {
 	}
 	delete(s.flying, id)
 	if c.shared() {
-		s.shared--
+		i := slices.Index(s.shared, c.stream)
+		s.shared = slices.Delete(s.shared, i, i+1)
 		if len(s.lane.shareds) > 0 {
 			s.lane.wake()
 		}
