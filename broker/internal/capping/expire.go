@@ -78,7 +78,8 @@ func (svc *Service) expireOldest(ctx context.Context, r round, l limit, readers 
 		}
 	}
 	otherBytes := totalBytes - videoBytes
-	if room := max(keepBytes-otherBytes, l.bytes/16); videoBytes > room {
+	// The margin keeps live cameras from causing an expiry in every round.
+	if room := max(keepBytes-otherBytes, l.bytes/16); videoBytes > room+room/16 {
 		err = svc.expireDownTo(ctx, l, videos, room, videoBytes-room, nil)
 	}
 	if otherBytes > l.bytes {

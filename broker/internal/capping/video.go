@@ -63,12 +63,14 @@ func (svc *Service) handleHorizon(ctx context.Context, c horizonCall) (h Horizon
 	}
 	var s shardlog.ShardState
 	g.Machine.EachShardOf(c.Stream, func(only shardlog.ShardState) { s = only })
-	h.NowMs, h.BeforeMs = g.Coalescer.ExpiryMs(), s.FloorMs
+	// A cap's floor comes from records' stamps, which stay ahead of the expiry clock after the wall clock steps back.
+	expiryMs := g.Coalescer.ExpiryMs()
+	h.NowMs, h.BeforeMs = g.Coalescer.NowMs(), s.FloorMs
 	if s.RetentionHours > 0 && (!c.Commit || g.MayExpire()) {
-		h.BeforeMs = s.HorizonMs(h.NowMs)
+		h.BeforeMs = s.HorizonMs(expiryMs)
 	}
 	// Stopping at the last record keeps a wrong clock from hiding later ones.
-	if beforeMs := min(h.NowMs-c.KeepMs, s.LastArrivalMs+1); c.KeepMs > 0 && c.KeepMs < s.RetentionMs() && beforeMs > h.BeforeMs {
+	if beforeMs := min(expiryMs-c.KeepMs, s.LastArrivalMs+1); c.KeepMs > 0 && c.KeepMs < s.RetentionMs() && beforeMs > h.BeforeMs {
 		if h.BeforeMs = beforeMs; c.Commit {
 			_, err = g.Coalescer.Do(ctx, shardlog.Expire{Stream: c.Stream, BeforeMs: beforeMs})
 		}
