@@ -11,7 +11,11 @@ import (
 	"github.com/runnel-io/runnel/internal/service/videosvc/internal/store"
 )
 
-const maxFragmentDuration = 20 * time.Second
+const (
+	maxFragmentDuration = 20 * time.Second
+	// maxGuessedDuration limits what a single pause, just before the last frame, adds to a fragment.
+	maxGuessedDuration = 2 * time.Second
+)
 
 // trackSpan summarizes one track's blocks in a cluster. Times are relative to the cluster.
 type trackSpan struct {
@@ -43,6 +47,9 @@ func (t *trackSpan) endMs() int64 {
 	}
 	if spacing := t.last - t.beforeLast; spacing > duration*3/2 { // the camera has lowered its frame rate
 		duration = spacing
+	}
+	if t.blocks > 2 {
+		duration = min(duration, max(t.lastDuration, maxGuessedDuration, (t.beforeLast-t.first)/time.Duration(t.blocks-2)))
 	}
 	return (t.last + duration).Round(time.Millisecond).Milliseconds()
 }

@@ -19,6 +19,8 @@ func TestEndOfATrack(t *testing.T) {
 		"no durations":   {[]int64{0, 45, 80}, 0, 120},
 		"jitter":         {[]int64{0, 30, 80}, 40, 120},
 		"lowered rate":   {[]int64{0, 40, 2040}, 40, 4040},
+		"a late pause":   {[]int64{0, 40, 8000}, 40, 10_000},
+		"time-lapse":     {[]int64{0, 5000, 10_000}, 40, 15_000},
 		"a pause within": {[]int64{0, 2000, 2040}, 40, 2080},
 	} {
 		var span trackSpan

@@ -72,6 +72,9 @@ func (d *download) next(ctx context.Context, after uint64) ([]store.Fragment, er
 	// An outage must not look like the end of the stream.
 	newest, err := d.newest(ctx, d.stream)
 	if err == nil && newest.Number <= after {
+		if d.lost > 0 { // no later chunk can report them
+			return nil, stream.Errorf(stream.CodeCorrupt, "The data of the last %d fragments is lost.", d.lost)
+		}
 		err = errCaughtUp
 	}
 	return nil, err

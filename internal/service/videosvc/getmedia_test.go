@@ -59,5 +59,13 @@ func TestGetMediaResumesPastAFragmentWithAHole(t *testing.T) {
 		if strings.Contains(body, formatNumber(stored[1].Number)) || !strings.Contains(body, "RUNNEL_LOST_FRAGMENTS") || s.lostFragments.Load() != 1 {
 			t.Errorf("want only the third fragment, with a report of the second; got %q", body)
 		}
+
+		d := s.newDownload(httptest.NewRecorder(), r, v)
+		d.open = func(context.Context, *store.Stream, store.Fragment) (io.Reader, error) { return nil, store.ErrGone }
+		at, err := d.follow(ctx, position{})
+		n.Must(err)
+		if _, err := d.follow(ctx, at); stream.CodeOf(err) != stream.CodeCorrupt {
+			t.Errorf("a response whose last fragments are lost ended with %v", err)
+		}
 	})
 }

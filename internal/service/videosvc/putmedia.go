@@ -73,6 +73,7 @@ func (s *Service) putMedia(ctx context.Context, w http.ResponseWriter, r *awsapi
 		u.reading.Wait()
 	}()
 	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("X-Runnel-Retention-Hours", strconv.Itoa(v.RetentionHours)) // tells whether to expect PERSISTED
 	if err := control.Flush(); err != nil {
 		return err
 	}

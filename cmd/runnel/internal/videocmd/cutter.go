@@ -16,7 +16,8 @@ const (
 	minSpan          = 500 * time.Millisecond // stays below five fragments a second if every frame is a key frame
 	maxSpan          = 19 * time.Second       // below PutMedia's limit
 	maxFragmentBytes = 32 << 20
-	dropoutSteps     = 5 // usual intervals between frames
+	dropoutSteps     = 5  // usual intervals between frames
+	maxStillFrames   = 10 // a burst that is stamped on arrival can have this many at one time
 
 	// epochTimes is the least timestamp that is taken to count from 1970.
 	epochTimes = 30 * 365 * 24 * time.Hour
@@ -63,6 +64,7 @@ type cutter struct {
 
 	step     time.Duration                     // by how much latest last rose
 	lastKeys [matroska.MaxTracks]time.Duration // by the index of the track
+	still    int                               // frames of the lead track that have repeated latest
 	skipping bool                              // until the next key frame
 	skipped  int                               // frames
 
@@ -111,6 +113,9 @@ func (c *cutter) add(b block) error {
 		}
 	}
 	if advances {
+		if c.still++; b.Time > c.latest {
+			c.still = 0
+		}
 		c.step, c.latest, c.anchor = b.Time-c.latest, b.Time, len(c.blocks)
 	}
 	c.reordered = c.reordered || leads && !advances
@@ -127,7 +132,7 @@ func (c *cutter) checkTime(b block, leadKey bool) error {
 		return fmt.Errorf("the input's time goes back by %v", c.latest-b.Time)
 	case sound && back > maxGap:
 		return fmt.Errorf("the time of the input's sound goes back by %v", back)
-	case leadKey && !sound && back == 0 && b.Time != 0:
+	case leadKey && !sound && back == 0 && c.still >= maxStillFrames:
 		return errors.New("the input's time stands still, as it does in ffmpeg's output when the camera's clock steps back")
 	case leadKey || sound:
 		c.lastKeys[i] = b.Time

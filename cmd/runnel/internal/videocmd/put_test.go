@@ -57,11 +57,15 @@ func (n *fakeNodes) RoundTrip(r *http.Request) (*http.Response, error) {
 		n.faults = n.faults[1:]
 	}
 	body, w := io.Pipe()
-	go n.serve(w, r.Body, fault)
-	return &http.Response{StatusCode: http.StatusOK, Body: body}, nil
+	hours, final := "1", "PERSISTED"
+	if fault == "no retention" {
+		hours, final = "0", "RECEIVED"
+	}
+	go n.serve(w, r.Body, fault, final)
+	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{"X-Runnel-Retention-Hours": {hours}}, Body: body}, nil
 }
 
-func (n *fakeNodes) serve(w io.WriteCloser, body io.ReadCloser, fault string) {
+func (n *fakeNodes) serve(w io.WriteCloser, body io.ReadCloser, fault, final string) {
 	defer w.Close()
 	r, idle := matroska.NewReader(body), time.AfterFunc(30*time.Second, func() { body.Close() })
 	defer idle.Stop()
@@ -85,12 +89,12 @@ func (n *fakeNodes) serve(w io.WriteCloser, body io.ReadCloser, fault string) {
 		n.mu.Lock()
 		n.acked, last = append(n.acked, strings.Join(words, " ")), c.Time
 		n.mu.Unlock()
-		fmt.Fprintf(w, `{"EventType":"PERSISTED","FragmentTimecode":%d}`, c.Time.Milliseconds())
+		fmt.Fprintf(w, `{"EventType":%q,"FragmentTimecode":%d}`, final, c.Time.Milliseconds())
 	}
 }
 
 func (n *fakeNodes) upload(ctx context.Context, in io.Reader) error {
-	out := &sender{nodes: n, stream: streamInfo{DataRetentionInHours: 1}, timeout: time.Minute, observe: func(time.Time, error) {}}
+	out := &sender{nodes: n, timeout: time.Minute, observe: func(time.Time, error) {}}
 	return upload(ctx, io.MultiReader(bytes.NewReader(mk.Header(mk.AAC, mk.H264)), in), &cutter{start: start, emit: out.enqueue, warn: func(string, ...any) {}}, out)
 }
 
@@ -107,6 +111,7 @@ func TestCuts(t *testing.T) {
 	for name, want := range map[string]string{
 		"sound overlaps":      "a0 K20 p100 p60 a1030 | K1020 a1010",
 		"only key frames":     "K0 K200 K400 | K600 K800",
+		"a repeated time":     "K0 K40 K40 K80",
 		"open GOP":            "K0 p880 | K1000 p920 p960",
 		"rare key frames":     "K0 p10000 | p20000 | K20040",
 		"B-frames stay whole": "K0 p9000 p4000 | p18990 a19010 p18950",
@@ -142,7 +147,8 @@ func TestFaults(t *testing.T) {
 		"rejected":          {[]string{`,"ErrorId":4008,"ErrorCode":"STREAM_NOT_ACTIVE"`}, nil, "K0", "STREAM_NOT_ACTIVE", 0},
 		"truncated":         {nil, clusters("p3040")[:35], all, "truncated", 0},
 		"far B-frame":       {nil, clusters("p40000 p10000 p40080 K41000"), all + " | p40000 | K41000", "skipped 2 frames", 0},
-		"time stands still": {nil, clusters("K3000"), all, "stands still", 0},
+		"time stands still": {nil, clusters(strings.Repeat(" K3000", 11)), all + strings.Repeat(" K3000", 10), "stands still", 0},
+		"retention changes": {[]string{"broken", "no retention"}, nil, all, "<nil>", 2},
 		"sound goes back":   {nil, clusters("a3000 a0"), all + " a3000", "goes back by 3s", 0},
 		"time goes back":    {nil, clusters("K0"), all, "goes back by 3s", 0},
 	} {

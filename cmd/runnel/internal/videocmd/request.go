@@ -27,7 +27,8 @@ type ack struct {
 	EventType, ErrorCode, ErrorMessage string
 	FragmentTimecode, ErrorID          int64
 
-	err error
+	final bool // the fragment gets no later acknowledgement
+	err   error
 }
 
 // request is one call of PutMedia.
@@ -64,12 +65,17 @@ func (r *request) run(ctx context.Context, c *awsjson.Client, arn string) error 
 	defer response.Body.Close()
 	// Media is sent only now. A frozen node would find it when it wakes, and take the stream back.
 	go func() { w.CloseWithError(r.write(ctx, w)) }()
+	final := "PERSISTED"
+	if response.Header.Get("X-Runnel-Retention-Hours") == "0" { // it can differ from one request to the next
+		final = "RECEIVED"
+	}
 	for acks := json.NewDecoder(response.Body); ; {
 		var a ack
 		switch err := acks.Decode(&a); {
 		case err != nil:
 			return stream.Errorf(stream.CodeUnavailable, "the connection to %s ended: %v", c.Endpoint, err)
 		case a.EventType != "ERROR":
+			a.final = a.EventType == final
 			r.report(ctx, a)
 		case a.ErrorCode == "UPLOAD_SUPERSEDED":
 			return errSuperseded

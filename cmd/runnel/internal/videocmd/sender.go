@@ -76,11 +76,7 @@ func (s *sender) receive(a ack) error {
 	if a.err != nil {
 		return s.abandon(a.err)
 	}
-	final := "PERSISTED"
-	if s.stream.DataRetentionInHours == 0 {
-		final = "RECEIVED"
-	}
-	if s.answered = true; a.EventType != final {
+	if s.answered = true; !a.final {
 		return nil
 	}
 	if s.sent == 0 || a.FragmentTimecode != int64(s.queue[0].time/s.queue[0].header.Scale) {
