@@ -73,6 +73,22 @@ func (m *member) damageBlocks(f fault, offset int, blocks ...stream.Block) {
 	}
 }
 
+// sharesSector reports whether a bad sector at an offset in one of others would also cover a part of b.
+func (m *member) sharesSector(b stream.Block, offset int, others []stream.Block) bool {
+	const sectorBytes = 4096
+	for _, own := range m.find(string(b.Encoded())) {
+		for _, other := range others {
+			for _, p := range m.find(string(other.Encoded())) {
+				bad := (p.at + offset) / sectorBytes
+				if p.path == own.path && own.at/sectorBytes <= bad && bad <= (own.at+len(b.Encoded())-1)/sectorBytes {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
 func TestBlocksOfEveryFormAreRepaired(t *testing.T) {
 	simulate(t, 3, journal, withKeys(t), func(c *cluster) {
 		c.next = firstCompressible
@@ -93,8 +109,10 @@ func TestBlocksOfEveryFormAreRepaired(t *testing.T) {
 		c.verifyWhole()
 
 		c.restart(func() {
+			// A repair can store blocks side by side. One that a bad sector covers too must keep its other copy.
+			spared := slices.DeleteFunc(slices.Clone(blocks[3:]), func(b stream.Block) bool { return c.nodes[0].sharesSector(b, 200, blocks[:3]) })
 			c.nodes[0].damageBlocks(sector, 200, blocks[:3]...)
-			c.nodes[1].damageBlocks(flip, 200, blocks[3:]...)
+			c.nodes[1].damageBlocks(flip, 200, spared...)
 		})
 		c.nodes[2].stop()
 		c.replace(c.nodes[2])
