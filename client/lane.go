@@ -18,7 +18,7 @@ const (
 	// they are, further Puts gather in the next one: batches grow with the load and
 	// nobody waits for a timer.
 	sharedInFlight = 4
-	// sharedPerLane limits those of all streams together. It is half of what a server works on
+	// sharedPerLane limits the shared messages of all streams. It is half of what a server works on
 	// for one put stream, so batches do not queue behind them.
 	sharedPerLane = 16
 	// sharedWorth is how large a message must be to be sent while another one is under

@@ -37,7 +37,7 @@ var (
 )
 
 // AddressHeader is the gRPC header in which GetRegions returns two values: the node's advertised gRPC address,
-// and that of its AWS API.
+// and the address of its AWS API.
 const AddressHeader = "runnel-addresses"
 
 // The limits of Client.Do.
@@ -114,7 +114,7 @@ func (c *Client) post(ctx context.Context, operation string, body []byte) (*http
 	return c.signAndSend(ctx, operation, request, body)
 }
 
-// PutMedia starts a video upload. It returns as soon as the response begins, and goes on sending media.
+// PutMedia starts a video upload. It returns as soon as the response begins, and continues to send media.
 func (c *Client) PutMedia(ctx context.Context, header http.Header, media io.Reader) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.Endpoint+"/putMedia", media)
 	if err != nil {

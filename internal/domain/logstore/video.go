@@ -19,7 +19,7 @@ func VideoName(of stream.Realm, name, id string) string {
 	return of.Account + videoInfix + of.Region + "." + shorten(name) + "." + id
 }
 
-// shorten makes the name of a video stream, which can have 256 bytes, fit into that of its hidden stream.
+// shorten makes the name of a video stream, which can have 256 bytes, fit into its hidden stream's name.
 func shorten(name string) string {
 	if len(name) <= 64 {
 		return name

@@ -89,7 +89,7 @@ const firstKeyErrorID, internalErrorID = 4500, 5000
 var (
 	errRead         = errors.New("cannot read the request body")
 	errTooLong      = errors.New("a fragment is longer than 20 seconds; send shorter clusters")
-	errTimecode     = errors.New("a cluster's timestamp is not after that of the previous cluster")
+	errTimecode     = errors.New("a cluster's timestamp must be later than the previous cluster's timestamp")
 	errProducerTime = errors.New("the start time plus the cluster's timestamp is after the year 2100; check the timecode type")
 	errNoFrames     = errors.New("a fragment must have a frame of every track")
 )

@@ -103,7 +103,7 @@ func (s *AWS) connect(ctx context.Context, c *client.Client) error {
 	return err
 }
 
-// awsAddresses returns the AWS addresses of the nodes in endpoints, and then those of the cluster's other nodes.
+// awsAddresses returns the AWS addresses of the nodes in endpoints, followed by the other nodes' addresses.
 // own is awsjson.AddressHeader, which older nodes do not send. If an endpoint's port is not the one that
 // the node knows, ports are being mapped, and the node's AWS port could belong to an unrelated node here.
 func awsAddresses(endpoints string, own []string, nodes []client.ClusterNode) (found []string) {

@@ -119,7 +119,7 @@ func (s *sender) checkProgress() error {
 	if s.sent == 0 {
 		return nil
 	}
-	// Only bytes of the oldest fragment count, because the kernel of a frozen node goes on accepting data.
+	// Only bytes of the oldest fragment count, because the kernel of a frozen node keeps accepting data.
 	if written := min(s.request.written.Load(), s.acked+int64(len(s.queue[0].data))); written > s.written {
 		s.written, s.progressAt = written, time.Now()
 	}

@@ -56,7 +56,7 @@ func newTrack(from matroska.Track) (*track, error) {
 	t := &track{rate: videoRate, step: ticks(from.DefaultDuration, videoRate)}
 	var parse func([]byte) error
 	switch from.CodecID {
-	case "V_MPEG4/ISO/AVC", "V_MPEG/ISO/AVC": // the second spellings are those of AWS's manual
+	case "V_MPEG4/ISO/AVC", "V_MPEG/ISO/AVC": // AWS's manual uses the second spellings
 		parse = t.parseH264
 	case "V_MPEGH/ISO/HEVC", "V_MPEG/ISO/HEVC":
 		parse = t.parseH265

@@ -43,7 +43,7 @@ type Fragment struct {
 // Clock selects one of a fragment's times.
 type Clock uint8
 
-// Server time is that of the shard's leader, by which records also expire.
+// Server time comes from the shard leader's clock, by which records also expire.
 const (
 	ServerTime Clock = iota
 	ProducerTime
