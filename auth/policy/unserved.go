@@ -7,12 +7,14 @@ import (
 
 // servedPrefixes are the services whose actions nodes authorize.
 var servedPrefixes = []string{
-	"athena", "cloudformation", "cloudwatch", "dynamodb", "firehose", "glue", "iam", "kinesis", "kinesisanalytics", "kinesisvideo", "kms",
-	"lambda", "logs", "runnel", "s3", "s3tables", "secretsmanager", "sns", "sqs", "ssm", "sts",
+	"athena", "cloudformation", "cloudwatch", "datapipeline", "dynamodb", "firehose", "glue", "iam", "kinesis", "kinesisanalytics",
+	"kinesisvideo", "kms", "lambda", "logs", "runnel", "s3", "s3tables", "secretsmanager", "sns", "sqs", "ssm", "sts",
 }
 
 // callingServices are the first labels of the service principals that nodes act as.
-var callingServices = []string{"cloudformation", "cloudwatch", "firehose", "glue", "kinesis", "kinesisanalytics", "lambda", "logs"}
+var callingServices = []string{
+	"cloudformation", "cloudwatch", "datapipeline", "firehose", "glue", "kinesis", "kinesisanalytics", "lambda", "logs", "redshift",
+}
 
 // unsupportedError reports a part of a statement that is valid on AWS, but that this package cannot evaluate.
 type unsupportedError struct{ error }
