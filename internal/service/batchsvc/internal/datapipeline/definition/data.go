@@ -204,8 +204,13 @@ func (s *scope) needsNullMark(written Data) bool {
 }
 
 // isReadThrough reports whether COPY, which takes a path as a prefix, can reach d's objects through a data node.
+// A manifest may be written later, and can name any object.
 func (d Data) isReadThrough(node *scope) bool {
-	from, to := node.data().Location, d.Location
+	input := node.data()
+	if input.Manifest {
+		return true
+	}
+	from, to := input.Location, d.Location
 	return from.Bucket == to.Bucket && (strings.HasPrefix(to.Key, from.Key) || d.Folder && strings.HasPrefix(from.Key, to.Key))
 }
 

@@ -191,6 +191,7 @@ func TestNullIsMarkedForCopy(t *testing.T) {
 csv|type=S3DataNode|directoryPath=s3://b/out/#{year(@scheduledStartTime)}
 copy|type=RedshiftCopyActivity|input=>other|output=>table|insertMode=APPEND|dependsOn=>dump
 other|type=S3DataNode|filePath=s3://b/out/2024
+listed|type=S3DataNode|manifestFilePath=s3://lists/today
 table|type=RedshiftDataNode|tableName=t|database=>warehouse
 warehouse|type=RedshiftDatabase|clusterId=any
 `
@@ -200,6 +201,7 @@ warehouse|type=RedshiftDatabase|clusterId=any
 	for change, want := range map[string]bool{
 		`copy|commandOptions=NULL AS '\\N'`:  true,
 		"":                                   true,
+		"copy|input=>listed":                 true,
 		"copy|input=>csv":                    true,
 		"copy|commandOptions=CSV":            true,
 		"other|filePath=s3://b/out/2024/one": true,
