@@ -130,6 +130,18 @@ def test_playback_begins_at_the_first_key_frame(node):
         assert decode(output)[0][1] == decode(media)[0][1][20:]
 
 
+def test_a_clip_keeps_the_sound_before_a_key_frame(node):
+    media = record(cluster_ms=200)
+    header, clusters = split(media)
+    late = header + b"".join(clusters[1:])
+    clip = Camera(node).put(late).put(late, START + 60).clip()
+    (_, pictures), (sound_times, _) = decode(clip)
+    want_times = decode(late)[1][0]
+    assert pictures == 2 * decode(media)[0][1][20:]
+    assert len(sound_times) == 2 * len(want_times)
+    assert sound_times[1:len(want_times)] == pytest.approx(want_times[1:], abs=2)
+
+
 def test_a_gap_and_a_clock_that_goes_back_are_closed(node):
     camera = Camera(node).put(record(), START + 100).put(record(), START + 200).put(record())
     recently = between(time.time() - 600, time.time() + 1, "SERVER_TIMESTAMP")

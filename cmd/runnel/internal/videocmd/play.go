@@ -49,7 +49,7 @@ func (s session) findWhole(ctx context.Context, name string, wanted period, maxF
 		s.warn("several uploads overlap in that period, so their fragments alternate")
 	}
 	if err == nil && found.keyless > 0 {
-		s.warn("the recording begins without a key frame; what precedes the first one is left out")
+		s.warn("the recording begins without a key frame; the picture begins at the first one")
 	}
 	return found, err
 }

@@ -31,35 +31,30 @@ func (p *Player) Clip(ctx context.Context, w http.ResponseWriter, r *awsapi.Requ
 	if err != nil {
 		return err
 	}
-	var (
-		line     timeline
-		included []store.Fragment
-		segments []segment
-		size     int64
-		whole    int
-	)
-	settings := &session{Mode: clip, VideoOnly: videoOnly(r)}
-	for _, f := range fragments {
+	var size int64
+	for i, f := range fragments {
 		if size += f.Size; size > maxClipBytes {
+			fragments = fragments[:i]
 			break
 		}
-		for _, s := range line.add(settings, f) {
-			included, segments = append(included, f), append(segments, s)
-			if f.KeyFrame || !s.StartsDecoding {
-				whole++
-			}
-		}
 	}
-	if len(segments) == 0 {
+	if !slices.ContainsFunc(fragments, func(f store.Fragment) bool { return f.HasKeyFrame }) {
 		return errNoFragments
 	}
-	if slices.ContainsFunc(segments, func(s segment) bool { return s.Header != segments[0].Header }) {
+	if slices.ContainsFunc(fragments, func(f store.Fragment) bool { return f.HeaderHash != fragments[0].HeaderHash }) {
 		return errCodecChanged
 	}
-	return p.withMovie(ctx, settings, v, included, func(m *movie) error {
-		for i, s := range segments {
-			if err := m.scan(i, s.AtMs, s.StartsDecoding); err != nil {
-				return err
+	settings := &session{Mode: clip, VideoOnly: videoOnly(r)}
+	return p.withMovie(ctx, settings, v, fragments, func(m *movie) error {
+		line, whole := timeline{keepSound: len(m.tracks) > 1}, 0
+		for i, f := range fragments {
+			for _, s := range line.add(settings, f) {
+				if err := m.scan(i, s.AtMs, s.StartsDecoding); err != nil {
+					return err
+				}
+				if f.KeyFrame || !s.StartsDecoding {
+					whole++
+				}
 			}
 		}
 		// AWS's API does not say that a clip lacks frames, but "runnel video clip" must know.

@@ -48,6 +48,11 @@ type timeline struct {
 	VideoEndMs int64    `json:"videoEnd"`
 	// OpenEnded says that the last fragment was a lone frame without a duration, which lasts until the next.
 	OpenEnded bool `json:"open,omitempty"`
+
+	// keepSound includes the fragments whose pictures cannot be decoded. Only a file can have them: HLS players
+	// need a picture to begin.
+	keepSound bool
+	awaitsKey bool // the last fragment was one of them
 }
 
 // add returns the segments of the next fragment: none if it cannot be decoded, and several if it exceeds
@@ -59,9 +64,11 @@ func (l *timeline) add(s *session, f store.Fragment) []segment {
 	// An upload that begins where the last one ended is the same encoder after a reconnection.
 	resumed := max(gap, -gap) <= maxGapMs && (!f.KeyFrame || videoGap >= -jitterMs)
 	restart := first || changed || f.Ordinal != l.Ordinal+1 || !f.Continues && !resumed || gap < -maxReorderMs
-	if restart && !f.HasKeyFrame {
+	if restart && !f.HasKeyFrame && !l.keepSound {
 		return nil
 	}
+	startsDecoding := restart || l.awaitsKey
+	l.awaitsKey = startsDecoding && !f.HasKeyFrame
 	// A short pause may be a camera that has lowered its frame rate. A file can show a frame for that long, but HLS players stall.
 	jump := restart || gap > maxReorderMs || s.Mode != clip && f.KeyFrame && !l.OpenEnded && gap > maxGapMs
 	if jump {
@@ -90,7 +97,7 @@ func (l *timeline) add(s *session, f store.Fragment) []segment {
 		next := segment{
 			recipe: recipe{
 				Fragment: f.Number, History: l.Recent[0], AtMs: at, Sequence: l.Last.Sequence + 1,
-				Part: uint8(i), Parts: uint8(parts), StartsDecoding: restart, RepeatSets: changed || l.Last.RepeatSets,
+				Part: uint8(i), Parts: uint8(parts), StartsDecoding: startsDecoding, RepeatSets: changed || l.Last.RepeatSets,
 			},
 			DurationMs: duration*(i+1)/parts - duration*i/parts, TimeMs: f.TimeMs(s.By) + duration*i/parts,
 			Header: f.HeaderHash, Key: key && i == 0, Discontinuous: marked && i == 0, Discontinuities: l.Last.Discontinuities,
