@@ -112,6 +112,18 @@ def test_clip_is_whole_or_absent(w, name, tmp_path):
     assert len(frames(str(clip))) == 90
 
 
+@pytest.mark.parametrize("seconds", [8, 15, 60])
+@pytest.mark.parametrize("frame", [42, 44, 60])
+def test_dropout_among_b_frames_is_a_gap(w, name, tmp_path, frame, seconds):
+    media = ffmpeg("-f", "lavfi", "-i", f"testsrc2=size=96x64:rate=20:duration=5,setpts='PTS+gte(N,{frame})*{seconds}/TB'",
+                   "-fps_mode", "passthrough", "-c:v", "libx264", "-x264-params", "keyint=60:open-gop=1:scenecut=0:bframes=3:b-adapt=0",
+                   "-f", "matroska", "-")
+    video(w, "put", name, "--start", START, media=media)
+    assert [length for _, length in periods(w, name)] == [frame // 20, 5 - frame // 20]
+    video(w, "clip", name, tmp_path / "clip.mp4")
+    assert frames(str(tmp_path / "clip.mp4")) == frames(media)
+
+
 def test_overlapping_uploads_are_reported(w, name):
     video(w, "put", name, media=still(60, 30))
     assert b"may overlap" in begin(w, "video", "put", name).communicate(still(60, 30), timeout=120)[1]

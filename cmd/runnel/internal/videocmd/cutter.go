@@ -70,6 +70,7 @@ type cutter struct {
 
 	blocks  []block
 	extent  extent
+	resumed bool          // the first of the blocks follows a dropout
 	nextKey time.Duration // a key frame from this time on begins a fragment
 	// anchor is the index of the lead track's latest frame. A cut after it would separate it from the B-frames
 	// that are shown before it, so that fragments would overlap.
@@ -98,10 +99,12 @@ func (c *cutter) add(b block) error {
 	// A little sound before the first picture stays with it.
 	begins = begins && (b.Time-c.extent.from > maxGap || slices.ContainsFunc(c.blocks, c.leads))
 	// A dropout inside a fragment would not be listed as a gap.
-	if gap := b.Time - c.extent.to; begins || gap > maxGap && gap/dropoutSteps > c.step {
+	gap := b.Time - c.extent.to
+	if dropout := gap > maxGap && gap/dropoutSteps > c.step; begins || dropout {
 		if err := c.flush(); err != nil {
 			return err
 		}
+		c.resumed = dropout
 	}
 	for len(c.blocks) > 0 && !c.extent.with(b).fits(c.header) {
 		n := len(c.blocks)
@@ -192,8 +195,11 @@ func (c *cutter) cut(n int) error {
 			lead = lead.with(b)
 		}
 	}
-	h := c.header
-	at := (max(cmp.Or(lead, all).from, c.nextTime) + h.Scale - 1).Truncate(h.Scale)
+	h, from := c.header, cmp.Or(lead, all).from
+	if c.resumed {
+		from, c.resumed = max(from, endOfDropout(c.blocks[:n])), false
+	}
+	at := (max(from, c.nextTime) + h.Scale - 1).Truncate(h.Scale)
 	data = slices.Grow(h.AppendCluster(data, at, int64(all.bytes)), all.bytes)
 	for _, b := range c.blocks[:n] {
 		if at-b.Time > maxSpan || !h.MoveBlock(b.element, b.Block, at) {
@@ -207,4 +213,20 @@ func (c *cutter) cut(n int) error {
 		c.extent = c.extent.with(b)
 	}
 	return nil
+}
+
+// endOfDropout returns the time from which the blocks lead up to the first of them without a gap. The last
+// B-frames from before a dropout are stored after the first frame that follows it. If they set the
+// fragment's time, the dropout would be listed as recorded.
+func endOfDropout(blocks []block) time.Duration {
+	times := make([]time.Duration, len(blocks))
+	for i, b := range blocks {
+		times[i] = b.Time
+	}
+	slices.Sort(times)
+	i, _ := slices.BinarySearch(times, blocks[0].Time)
+	for i > 0 && times[i]-times[i-1] <= maxGap {
+		i--
+	}
+	return times[i]
 }
