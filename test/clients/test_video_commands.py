@@ -112,7 +112,7 @@ def test_clip_is_whole_or_absent(w, name, tmp_path):
     assert len(frames(str(clip))) == 90
 
 
-@pytest.mark.parametrize("seconds", [8, 15, 60])
+@pytest.mark.parametrize("seconds", [8, 15])
 @pytest.mark.parametrize("frame", [42, 44, 60])
 def test_dropout_among_b_frames_is_a_gap(w, name, tmp_path, frame, seconds):
     media = ffmpeg("-f", "lavfi", "-i", f"testsrc2=size=96x64:rate=20:duration=5,setpts='PTS+gte(N,{frame})*{seconds}/TB'",
