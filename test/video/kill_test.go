@@ -85,7 +85,7 @@ func TestKills(t *testing.T) {
 	all(timeout, workload.Workload.Drain)
 	nodes.Kill() // so that the checks find only what is durable
 	nodes.Start()
-	all(5*timeout, workload.Workload.Check) // It reads gigabytes.
+	all(timeout, workload.Workload.Check)
 	for _, load := range loads {
 		t.Log(load)
 	}
