@@ -168,12 +168,6 @@ func (d *download) copyFragment(ctx context.Context, f store.Fragment) error {
 	}
 	defer d.readers.share.Release(held)
 	payload, err := d.open(ctx, d.stream, f)
-	if err == nil && !d.afterChunk {
-		// A response of another node may have failed at a hole in this fragment. Finding it first lets this one go past.
-		if _, err = io.Copy(io.Discard, payload); err == nil {
-			payload, err = d.open(ctx, d.stream, f)
-		}
-	}
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -28,7 +27,8 @@ func (noMeter) VideoEvent(stream.Realm, string, string, ...float64) {}
 func TestGetMediaResumesPastAFragmentWithAHole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, ctx := testbroker.Start(t), t.Context()
-		s := New(&service.Env{Broker: n.Broker, KV: n.KV, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}, noMeter{}, false)
+		env := &service.Env{Broker: n.Broker, KV: n.KV, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}
+		s := New(env, noMeter{}, false)
 		v, err := s.store.Create(ctx, store.Stream{Realm: stream.Realm{Account: "111122223333", Region: "eu-west-1"}, Name: "door", RetentionHours: 1})
 		n.Must(err)
 		media := slices.Concat(mkvtest.Header(mkvtest.H264), mkvtest.Fragment(0, 2, 100), mkvtest.Fragment(1000, 2, 100), mkvtest.Fragment(2000, 2, 100))
@@ -42,11 +42,10 @@ func TestGetMediaResumesPastAFragmentWithAHole(t *testing.T) {
 			w := httptest.NewRecorder()
 			d := s.newDownload(w, r, v)
 			d.open = func(ctx context.Context, v *store.Stream, f store.Fragment) (io.Reader, error) {
-				payload, err := s.store.Open(ctx, v, f)
 				if f.Number == stored[1].Number {
-					payload = io.MultiReader(io.LimitReader(payload, f.Size-1), iotest.ErrReader(store.ErrGone))
+					f.Size++ // no record has this byte
 				}
-				return payload, err
+				return store.New(env).Open(ctx, v, f) // as if on another node
 			}
 			_, err := d.follow(ctx, position{after: after})
 			return w.Body.String(), err

@@ -26,6 +26,8 @@ func indexOf(id string) kv.Partition { return Partition + "/" + kv.Partition(id)
 
 func pageKey(newest uint64) []byte { return binary.BigEndian.AppendUint64([]byte{'p'}, newest) }
 
+func lossKey(number uint64) []byte { return binary.BigEndian.AppendUint64([]byte{'l'}, number) }
+
 func summaryKey(fromMs int64, newest uint64) []byte {
 	key := binary.BigEndian.AppendUint64([]byte{'s'}, uint64(max(fromMs, 0)))
 	return binary.BigEndian.AppendUint64(key, newest)

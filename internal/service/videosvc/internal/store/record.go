@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/lib/varint"
+	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -46,13 +47,18 @@ func (s *Store) Open(ctx context.Context, v *Stream, f Fragment) (io.Reader, err
 		return nil, cmp.Or(err, ErrDeleted)
 	}
 	r := &reader{ctx: ctx, store: s, stream: v, fragment: f, at: broker.Place{Shard: shard, Next: f.first}, want: recordHeader{number: f.Number}}
-	if _, lost := s.lost.Load(r.at); lost {
-		return nil, ErrGone
-	}
+	unread := *r
 	if err := r.fill(); err != nil && err != io.EOF {
 		return nil, err
 	}
-	return r, nil
+	if int64(r.want.offset) == f.Size || !r.lossWasReported(ctx) {
+		return r, nil
+	}
+	// The report alone must not hide the fragment, because a restore may have brought the record back.
+	if _, err := r.WriteTo(io.Discard); err != nil {
+		return nil, err
+	}
+	return &unread, nil
 }
 
 // fill returns nil if there is a piece.
@@ -96,12 +102,22 @@ func (r *reader) fetch(ctx context.Context) error {
 }
 
 // reportLoss handles a record that is missing although it has not expired, as after an accepted loss.
-// Later readers get ErrGone before the first byte, so one that resumes gets past the fragment.
+// Later readers on any node get ErrGone before the first byte, so one that resumes gets past the fragment.
 func (r *reader) reportLoss(ctx context.Context) {
-	if _, err := r.store.Find(ctx, r.stream, r.fragment.Number); err == nil {
-		r.store.lost.Store(broker.Place{Shard: r.at.Shard, Next: r.fragment.first}, true)
-		r.store.env.Logger.Warn("a video fragment has lost a record; readers skip it", "stream", r.stream.ARN(), "fragment", r.fragment.Number)
+	env, number := r.store.env, r.fragment.Number
+	if _, err := r.store.Find(ctx, r.stream, number); err != nil || r.lossWasReported(ctx) {
+		return
 	}
+	env.Logger.Warn("a video fragment has lost a record; readers skip it", "stream", r.stream.ARN(), "fragment", number)
+	if _, err := env.KV.Commit(ctx, indexOf(r.stream.ID), kv.Txn{Put: []kv.Put{{Key: lossKey(number)}}}); err != nil {
+		env.Logger.Warn("cannot record the loss of a video fragment; the next reader will retry", "error", err)
+	}
+}
+
+// lossWasReported returns false if the index cannot be read. A reader then finds a loss itself.
+func (r *reader) lossWasReported(ctx context.Context) bool {
+	item, err := r.store.env.KV.Get(ctx, indexOf(r.stream.ID), lossKey(r.fragment.Number))
+	return err == nil && item.Revision != 0
 }
 
 func (r *reader) Read(p []byte) (int, error) {

@@ -11,7 +11,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
@@ -82,7 +81,6 @@ type Store struct {
 	env     *service.Env
 	writes  *memory.Share
 	commits *notifier
-	lost    sync.Map // has the broker.Place of each unexpired fragment in which a reader has missed a record
 }
 
 // New returns the store of a node, and writes nothing.

@@ -223,12 +223,15 @@ func TestFragmentWithALostRecordFailsOnlyOneReaderMidway(t *testing.T) {
 	simulate(t, 1, func(f *fixture) {
 		var log bytes.Buffer
 		f.env.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		damaged := f.upload(0, 2, 100)[0]
+		damaged := f.upload(0, 2, 2*ReadBytes)[0]
 		damaged.Size++ // no record has this byte
 		_, midway := io.ReadAll(must(f.Open(f.ctx, f.v, damaged)))
-		_, atOnce := f.Open(f.ctx, f.v, damaged)
+		_, atOnce := New(f.env).Open(f.ctx, f.v, damaged)
 		f.equal("errors", []error{midway, atOnce}, []error{ErrGone, ErrGone})
 		f.equal("log lines", strings.Count(log.String(), fmt.Sprint(damaged.Number)), 1)
+
+		damaged.Size--
+		f.equal("bytes once it is whole again", int64(len(must(io.ReadAll(must(f.Open(f.ctx, f.v, damaged)))))), damaged.Size)
 	})
 }
 

@@ -72,7 +72,7 @@ func (s *Store) expire(ctx context.Context, v *Stream, keep time.Duration) (hori
 	return horizon.BeforeMs, orDeleted(err)
 }
 
-// trim deletes expired pages. It leaves the head alone, which belongs to the upload.
+// trim deletes expired pages, and reports of losses with them. It leaves the head alone, which belongs to the upload.
 func (s *Store) trim(ctx context.Context, v *Stream) error {
 	var keep time.Duration
 	if v.RetentionHours == 0 { // a hidden stream's own retention is at least an hour
@@ -95,6 +95,7 @@ func (s *Store) trim(ctx context.Context, v *Stream) error {
 		txn.Delete = append(txn.Delete, p.keys()...)
 	}
 	if len(txn.Delete) > 0 {
+		txn.DeleteRanges = []kv.Range{{Start: lossKey(0), End: lossKey(uint64(horizonMs) * numbersPerMs)}}
 		_, err = x.rows.Commit(ctx, x.partition, txn)
 	}
 	return err
