@@ -189,7 +189,12 @@ func (s *scope) needsNullMark(written Data) bool {
 	var needed, misread bool
 	for _, id := range slices.Sorted(maps.Keys(s.objects)) {
 		load := s.scope(id, s.runtime) // its problems are reported when it is evaluated itself
-		if load.typeName != RedshiftCopyActivity || !slices.ContainsFunc(load.follow("input", 1, 1), written.isReadThrough) {
+		reads := func(node *scope) bool {
+			input := node.data()
+			// A manifest can name any object that has been written before the load.
+			return written.isReadThrough(input) || input.Manifest && s.waitsFor(id, s.ID)
+		}
+		if load.typeName != RedshiftCopyActivity || !slices.ContainsFunc(load.follow("input", 1, 1), reads) {
 			continue
 		}
 		options, mark := strings.Join(load.list("commandOptions"), " "), `\N`
@@ -204,12 +209,7 @@ func (s *scope) needsNullMark(written Data) bool {
 }
 
 // isReadThrough reports whether COPY, which takes a path as a prefix, can reach d's objects through a data node.
-// A manifest may be written later, and can name any object.
-func (d Data) isReadThrough(node *scope) bool {
-	input := node.data()
-	if input.Manifest {
-		return true
-	}
+func (d Data) isReadThrough(input Data) bool {
 	from, to := input.Location, d.Location
 	return from.Bucket == to.Bucket && (strings.HasPrefix(to.Key, from.Key) || d.Folder && strings.HasPrefix(from.Key, to.Key))
 }

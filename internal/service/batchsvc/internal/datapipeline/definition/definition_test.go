@@ -198,6 +198,10 @@ warehouse|type=RedshiftDatabase|clusterId=any
 	if _, g := resolve(pipeline + "copy|commandOptions=CSV NULL AS 'x'"); !strings.Contains(fmt.Sprint(g.Errors), "another NULL AS") {
 		t.Errorf("a COPY that would misread NULL: got %v", g.Errors)
 	}
+	_, unrelated := mustResolve(t, strings.Replace(pipeline, "|dependsOn=>dump", "", 1)+"copy|input=>listed")
+	if step, err := unrelated.Step("dump", runtime); err != nil || step.Outputs[0].MarkNull {
+		t.Errorf("a manifest that does not wait for the file: got %+v, %v", step.Outputs, err)
+	}
 	for change, want := range map[string]bool{
 		`copy|commandOptions=NULL AS '\\N'`:  true,
 		"":                                   true,

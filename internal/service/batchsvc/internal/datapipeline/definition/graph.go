@@ -170,6 +170,19 @@ func (g *Graph) prerequisites(activity *object) (activities, data []string) {
 	return activities, data
 }
 
+// waitsFor reports whether an activity depends on another, directly or not.
+func (g *Graph) waitsFor(id, other string) bool {
+	needed := map[string]bool{id: true}
+	for _, activity := range slices.Backward(g.Activities) {
+		if needed[activity] {
+			for _, earlier := range g.DependsOn[activity] {
+				needed[earlier] = true
+			}
+		}
+	}
+	return needed[other]
+}
+
 // order appends an activity to Activities after its dependencies. path has the activities that wait for it.
 func (g *Graph) order(o *object, path []string) {
 	if i := slices.Index(path, o.ID); i >= 0 {
