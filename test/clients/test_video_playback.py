@@ -142,6 +142,12 @@ def test_a_clip_keeps_the_sound_before_a_key_frame(node):
     assert sound_times[1:len(want_times)] == pytest.approx(want_times[1:], abs=2)
 
 
+def test_a_clip_may_begin_in_the_tail_of_another_upload(node):
+    header, clusters = split(record(size="64x48", cluster_ms=200))
+    camera = Camera(node).put(header + clusters[1]).put(record(), START + 60)
+    assert decode(camera.clip())[0][1] == decode(record())[0][1]
+
+
 def test_a_gap_and_a_clock_that_goes_back_are_closed(node):
     camera = Camera(node).put(record(), START + 100).put(record(), START + 200).put(record())
     recently = between(time.time() - 600, time.time() + 1, "SERVER_TIMESTAMP")

@@ -70,7 +70,7 @@ type cutter struct {
 
 	blocks  []block
 	extent  extent
-	resumed bool          // the first of the blocks follows a dropout
+	dropout time.Duration // when the dropout before the first of the blocks began, or 0
 	nextKey time.Duration // a key frame from this time on begins a fragment
 	// anchor is the index of the lead track's latest frame. A cut after it would separate it from the B-frames
 	// that are shown before it, so that fragments would overlap.
@@ -89,7 +89,7 @@ func (c *cutter) add(b block) error {
 	if err := c.checkTime(b, key); err != nil {
 		return err
 	}
-	if leads && c.skip(b, key) {
+	if c.skip(b, key) {
 		return nil
 	}
 	begins := key && b.Time >= c.nextKey
@@ -104,7 +104,9 @@ func (c *cutter) add(b block) error {
 		if err := c.flush(); err != nil {
 			return err
 		}
-		c.resumed = dropout
+		if dropout {
+			c.dropout = b.Time - gap
+		}
 	}
 	for len(c.blocks) > 0 && !c.extent.with(b).fits(c.header) {
 		n := len(c.blocks)
@@ -143,9 +145,16 @@ func (c *cutter) checkTime(b block, leadKey bool) error {
 	return nil
 }
 
-// skip reports whether a frame of the lead track is lost: a B-frame that is too early for any fragment, and
-// the frames that may depend on it. Ending the upload would lose more.
+// skip reports whether a frame is lost: a B-frame that is too early for any fragment, the sound that is
+// stored beside it, and the frames that may depend on it. Ending the upload would lose more.
 func (c *cutter) skip(b block, key bool) bool {
+	if !c.leads(b) {
+		lost := c.reordered && c.latest-b.Time > maxSpan
+		if lost {
+			c.skipped += b.Frames
+		}
+		return lost
+	}
 	if back := c.latest - b.Time; back > maxSpan && !c.skipping {
 		c.warn("skipping to the next key frame: a B-frame is %v before its neighbor; a time-lapse needs ffmpeg's -bf 0", back)
 		c.skipping = true
@@ -196,8 +205,8 @@ func (c *cutter) cut(n int) error {
 		}
 	}
 	h, from := c.header, cmp.Or(lead, all).from
-	if c.resumed {
-		from, c.resumed = max(from, endOfDropout(c.blocks[:n])), false
+	if c.dropout > 0 {
+		from, c.dropout = max(from, endOfDropout(c.dropout, c.blocks[:n])), 0
 	}
 	at := (max(from, c.nextTime) + h.Scale - 1).Truncate(h.Scale)
 	data = slices.Grow(h.AppendCluster(data, at, int64(all.bytes)), all.bytes)
@@ -215,18 +224,22 @@ func (c *cutter) cut(n int) error {
 	return nil
 }
 
-// endOfDropout returns the time from which the blocks lead up to the first of them without a gap. The last
-// B-frames from before a dropout are stored after the first frame that follows it. If they set the
-// fragment's time, the dropout would be listed as recorded.
-func endOfDropout(blocks []block) time.Duration {
-	times := make([]time.Duration, len(blocks))
-	for i, b := range blocks {
-		times[i] = b.Time
+// endOfDropout returns the earliest time after a dropout, or 0 if the blocks fill it. The last B-frames from
+// before a dropout are stored after the first frame that follows it. If they set the fragment's time, the
+// dropout would be listed as recorded.
+func endOfDropout(began time.Duration, blocks []block) time.Duration {
+	var times []time.Duration
+	for _, b := range blocks {
+		if b.Time > began && b.Time <= blocks[0].Time {
+			times = append(times, b.Time)
+		}
 	}
 	slices.Sort(times)
-	i, _ := slices.BinarySearch(times, blocks[0].Time)
-	for i > 0 && times[i]-times[i-1] <= maxGap {
-		i--
+	for _, t := range times {
+		if t-began > maxGap {
+			return t
+		}
+		began = t
 	}
-	return times[i]
+	return 0
 }

@@ -133,6 +133,25 @@ func TestCuts(t *testing.T) {
 	}
 }
 
+func TestEndOfDropout(t *testing.T) {
+	for name, c := range map[string]struct {
+		blocksMs []time.Duration
+		wantMs   int64
+	}{
+		"B-frames on both sides": {[]time.Duration{8160, 120, 8120, 8320}, 8120},
+		"a lower frame rate":     {[]time.Duration{8000, 4000, 2000, 6000}, 2000},
+		"sound fills it":         {[]time.Duration{2500, 120, 1000, 2000}, 0},
+	} {
+		var blocks []block
+		for _, ms := range c.blocksMs {
+			blocks = append(blocks, block{Block: matroska.Block{Time: ms * time.Millisecond}})
+		}
+		if got := endOfDropout(80*time.Millisecond, blocks).Milliseconds(); got != c.wantMs {
+			t.Errorf("%s: %d ms, want %d", name, got, c.wantMs)
+		}
+	}
+}
+
 func TestFaults(t *testing.T) {
 	const all, superseded = "K0 | K1000 | K2000 | K3000", `,"ErrorId":4003,"ErrorCode":"UPLOAD_SUPERSEDED"`
 	for name, c := range map[string]struct {
@@ -147,6 +166,7 @@ func TestFaults(t *testing.T) {
 		"rejected":          {[]string{`,"ErrorId":4008,"ErrorCode":"STREAM_NOT_ACTIVE"`}, nil, "K0", "STREAM_NOT_ACTIVE", 0},
 		"truncated":         {nil, clusters("p3040")[:35], all, "truncated", 0},
 		"far B-frame":       {nil, clusters("p40000 p10000 p40080 K41000"), all + " | p40000 | K41000", "skipped 2 frames", 0},
+		"far sound":         {nil, clusters("p3080 p3040 p40000 a3100 p3120 K41000"), all + " p3080 p3040 | p40000 | K41000", "skipped 2 frames", 0},
 		"time stands still": {nil, clusters(strings.Repeat(" K3000", 11)), all + strings.Repeat(" K3000", 10), "stands still", 0},
 		"retention changes": {[]string{"broken", "no retention"}, nil, all, "<nil>", 2},
 		"sound goes back":   {nil, clusters("a3000 a0"), all + " a3000", "goes back by 3s", 0},

@@ -38,10 +38,14 @@ func (p *Player) Clip(ctx context.Context, w http.ResponseWriter, r *awsapi.Requ
 			break
 		}
 	}
-	if !slices.ContainsFunc(fragments, func(f store.Fragment) bool { return f.HasKeyFrame }) {
+	firstKey := slices.IndexFunc(fragments, func(f store.Fragment) bool { return f.HasKeyFrame })
+	if firstKey < 0 {
 		return errNoFragments
 	}
-	if slices.ContainsFunc(fragments, func(f store.Fragment) bool { return f.HeaderHash != fragments[0].HeaderHash }) {
+	// The range may touch another upload, of which no picture can be decoded.
+	header := fragments[firstKey].HeaderHash
+	fragments = slices.DeleteFunc(fragments, func(f store.Fragment) bool { return f.HeaderHash != header && !f.HasKeyFrame })
+	if slices.ContainsFunc(fragments, func(f store.Fragment) bool { return f.HeaderHash != header }) {
 		return errCodecChanged
 	}
 	settings := &session{Mode: clip, VideoOnly: videoOnly(r)}

@@ -92,6 +92,10 @@ func (l *timeline) add(s *session, f store.Fragment) []segment {
 	if s.TargetSec > 0 && seconds(duration) > s.TargetSec {
 		parts = (duration-1)/(s.TargetSec*1000) + 1
 	}
+	timeMs := f.TimeMs(s.By)
+	if f.FirstMs < -maxGapMs { // it begins with B-frames from before a dropout
+		timeMs += f.FirstMs
+	}
 	segments := make([]segment, parts)
 	for i := range parts {
 		next := segment{
@@ -99,7 +103,7 @@ func (l *timeline) add(s *session, f store.Fragment) []segment {
 				Fragment: f.Number, History: l.Recent[0], AtMs: at, Sequence: l.Last.Sequence + 1,
 				Part: uint8(i), Parts: uint8(parts), StartsDecoding: startsDecoding, RepeatSets: changed || l.Last.RepeatSets,
 			},
-			DurationMs: duration*(i+1)/parts - duration*i/parts, TimeMs: f.TimeMs(s.By) + duration*i/parts,
+			DurationMs: duration*(i+1)/parts - duration*i/parts, TimeMs: timeMs + duration*i/parts,
 			Header: f.HeaderHash, Key: key && i == 0, Discontinuous: marked && i == 0, Discontinuities: l.Last.Discontinuities,
 		}
 		if l.Last.Discontinuous {

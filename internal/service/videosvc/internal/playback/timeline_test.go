@@ -38,3 +38,12 @@ func TestTimeline(t *testing.T) {
 		}
 	}
 }
+
+func TestSegmentAcrossADropoutHasTheTimeOfItsFirstFrame(t *testing.T) {
+	f := store.Fragment{Media: store.Media{ProducerMs: 17_000, FirstMs: -15_000, DurationMs: 1000, HasKeyFrame: true}}
+	var s session
+	s.By = store.ProducerTime
+	if got := arrange(&s, []store.Fragment{f})[0]; got.TimeMs != 2000 || got.DurationMs != 16_000 {
+		t.Errorf("the segment has %d ms from %d", got.DurationMs, got.TimeMs)
+	}
+}

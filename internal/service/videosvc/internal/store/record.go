@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/lib/varint"
@@ -116,6 +117,8 @@ func (r *reader) reportLoss(ctx context.Context) {
 
 // lossWasReported returns false if the index cannot be read. A reader then finds a loss itself.
 func (r *reader) lossWasReported(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
 	item, err := r.store.env.KV.Get(ctx, indexOf(r.stream.ID), lossKey(r.fragment.Number))
 	return err == nil && item.Revision != 0
 }
