@@ -112,14 +112,16 @@ def test_clip_is_whole_or_absent(w, name, tmp_path):
     assert len(frames(str(clip))) == 90
 
 
-@pytest.mark.parametrize("seconds", [8, 15])
-@pytest.mark.parametrize("frame", [42, 44, 60])
-def test_dropout_among_b_frames_is_a_gap(w, name, tmp_path, frame, seconds):
-    media = ffmpeg("-f", "lavfi", "-i", f"testsrc2=size=96x64:rate=20:duration=5,setpts='PTS+gte(N,{frame})*{seconds}/TB'",
+@pytest.mark.parametrize(("rate", "seconds"), [(20, 8), (20, 15), (5, 3)])
+@pytest.mark.parametrize("frame", [42, 44, 59, 60])
+def test_dropout_among_b_frames_is_a_gap(w, name, tmp_path, frame, rate, seconds):
+    media = ffmpeg("-f", "lavfi", "-i", f"testsrc2=size=96x64:rate={rate}:duration={100 / rate},setpts='PTS+gte(N,{frame})*{seconds}/TB'",
                    "-fps_mode", "passthrough", "-c:v", "libx264", "-x264-params", "keyint=60:open-gop=1:scenecut=0:bframes=3:b-adapt=0",
                    "-f", "matroska", "-")
     video(w, "put", name, "--start", START, media=media)
-    assert [length for _, length in periods(w, name)] == [frame // 20, 5 - frame // 20]
+    lengths = [period["seconds"] for period in json.loads(video(w, "list", name, "--output", "json"))]
+    # Up to three B-frames from before the dropout are stored after it.
+    assert lengths == [pytest.approx((frame - 1.5) / rate, abs=1.6 / rate), pytest.approx((100 - frame) / rate, abs=0.01)]
     video(w, "clip", name, tmp_path / "clip.mp4")
     assert frames(str(tmp_path / "clip.mp4")) == frames(media)
 

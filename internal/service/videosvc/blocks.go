@@ -15,20 +15,49 @@ const (
 	maxFragmentDuration = 20 * time.Second
 	// maxGuessedDuration limits what a single pause, just before the last frame, adds to a fragment.
 	maxGuessedDuration = 2 * time.Second
+	// maxLead is how far a frame can precede its cluster's time without a dropout between them.
+	maxLead = time.Second
 )
 
 // trackSpan summarizes one track's blocks in a cluster. Times are relative to the cluster.
 type trackSpan struct {
 	blocks                int
-	first, last           time.Duration // in display order, which B-frames make differ from the stored order
-	beforeLast            time.Duration // the time of the frame before the last
-	lastDuration          time.Duration
+	first                 time.Duration // in display order, which B-frames make differ from the stored order
 	startsWithKey, hasKey bool
+	// B-frames from before a dropout can be stored after it. They are kept apart, because the dropout
+	// would otherwise count as the time between frames.
+	beforeDropout, rest frameRun
 }
 
 func (t *trackSpan) add(b matroska.Block, at time.Duration) {
 	if t.blocks++; t.blocks == 1 {
-		t.first, t.last, t.startsWithKey = at, at, b.Key
+		t.first, t.startsWithKey = at, b.Key
+	}
+	t.first, t.hasKey = min(t.first, at), t.hasKey || b.Key
+	if at < -maxLead {
+		t.beforeDropout.add(b, at)
+	} else {
+		t.rest.add(b, at)
+	}
+}
+
+func (t *trackSpan) endMs() int64 {
+	if t.rest.blocks == 0 {
+		return t.beforeDropout.endMs()
+	}
+	return t.rest.endMs()
+}
+
+// frameRun has the times from which the end of consecutive frames is estimated, in display order.
+type frameRun struct {
+	blocks                  int
+	first, beforeLast, last time.Duration
+	lastDuration            time.Duration
+}
+
+func (t *frameRun) add(b matroska.Block, at time.Duration) {
+	if t.blocks++; t.blocks == 1 {
+		t.first, t.last = at, at
 	}
 	if t.blocks <= 2 || at > t.beforeLast {
 		t.beforeLast = min(at, t.last)
@@ -36,11 +65,11 @@ func (t *trackSpan) add(b matroska.Block, at time.Duration) {
 	if at >= t.last {
 		t.last, t.lastDuration = at, min(b.Duration, maxFragmentDuration)
 	}
-	t.first, t.hasKey = min(t.first, at), t.hasKey || b.Key
+	t.first = min(t.first, at)
 }
 
 // endMs estimates the last frame's duration if it has none, as with AWS's producers.
-func (t *trackSpan) endMs() int64 {
+func (t *frameRun) endMs() int64 {
 	duration := t.lastDuration
 	if duration == 0 && t.blocks > 1 {
 		duration = (t.last - t.first) / time.Duration(t.blocks-1)

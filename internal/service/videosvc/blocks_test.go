@@ -22,6 +22,10 @@ func TestEndOfATrack(t *testing.T) {
 		"a late pause":   {[]int64{0, 40, 8000}, 40, 10_000},
 		"time-lapse":     {[]int64{0, 5000, 10_000}, 40, 15_000},
 		"a pause within": {[]int64{0, 2000, 2040}, 40, 2080},
+		// The cluster's time is the end of a dropout, and B-frames from before it are stored here.
+		"after a dropout":       {[]int64{0, -8040}, 40, 40},
+		"B-frames on each side": {[]int64{40, -8000, -8040, 0}, 0, 80},
+		"only before a dropout": {[]int64{-8040, -8000}, 0, -7960},
 	} {
 		var span trackSpan
 		for _, ms := range c.timesMs {

@@ -48,6 +48,20 @@ func (e extent) fits(h *matroska.Header) bool {
 		e.frames <= matroska.MaxFrames && e.bytes <= maxFragmentBytes && e.tagBytes <= matroska.MaxTagBytes
 }
 
+// pace estimates the usual interval between the frames of a track, which are given in stored order.
+type pace struct {
+	rise     time.Duration // by how much the highest time last rose
+	bFrames  int           // the frames that have been stored since, and that divide that rise
+	previous time.Duration // the interval within the rise before
+}
+
+func (p *pace) advance(rise time.Duration) { *p = pace{rise: rise, previous: p.current()} }
+
+func (p *pace) current() time.Duration { return p.rise / time.Duration(p.bFrames+1) }
+
+// interval is the lesser of the last two estimates, so that one dropout does not hide the next.
+func (p *pace) interval() time.Duration { return min(p.current(), cmp.Or(p.previous, p.current())) }
+
 // cutter regroups blocks into fragments that begin at key frames, because muxers end clusters anywhere.
 // Blocks keep their order.
 type cutter struct {
@@ -62,7 +76,7 @@ type cutter struct {
 	reordered bool           // the lead track has B-frames
 	nextTime  time.Duration  // the least time of the next fragment
 
-	step     time.Duration                     // by how much latest last rose
+	pace     pace                              // of the lead track
 	lastKeys [matroska.MaxTracks]time.Duration // by the index of the track
 	still    int                               // frames of the lead track that have repeated latest
 	skipping bool                              // until the next key frame
@@ -100,7 +114,7 @@ func (c *cutter) add(b block) error {
 	begins = begins && (b.Time-c.extent.from > maxGap || slices.ContainsFunc(c.blocks, c.leads))
 	// A dropout inside a fragment would not be listed as a gap.
 	gap := b.Time - c.extent.to
-	if dropout := gap > maxGap && gap/dropoutSteps > c.step; begins || dropout {
+	if dropout := gap > maxGap && gap/dropoutSteps > c.pace.interval(); begins || dropout {
 		if err := c.flush(); err != nil {
 			return err
 		}
@@ -121,9 +135,12 @@ func (c *cutter) add(b block) error {
 		if c.still++; b.Time > c.latest {
 			c.still = 0
 		}
-		c.step, c.latest, c.anchor = b.Time-c.latest, b.Time, len(c.blocks)
+		c.pace.advance(b.Time - c.latest)
+		c.latest, c.anchor = b.Time, len(c.blocks)
+	} else if leads {
+		c.pace.bFrames++
+		c.reordered = true
 	}
-	c.reordered = c.reordered || leads && !advances
 	c.blocks, c.extent = append(c.blocks, b), c.extent.with(b)
 	return nil
 }
