@@ -48,9 +48,6 @@ func (s session) findWhole(ctx context.Context, name string, wanted period, maxF
 	if err == nil && found.overlaps {
 		s.warn("several uploads overlap in that period, so their fragments alternate")
 	}
-	if err == nil && found.keyless > 0 {
-		s.warn("the recording begins without a key frame; the picture begins at the first one")
-	}
 	return found, err
 }
 
@@ -86,6 +83,9 @@ func newURL(std cli.Stdio) *cobra.Command {
 			found, err := s.findWhole(ctx, args[0], *wanted, maxPlaylistFragments, math.MaxInt64)
 			if err != nil {
 				return err
+			}
+			if found.keyless > 0 {
+				s.warn("the recording begins without a key frame; picture and sound begin at the first one")
 			}
 			input["PlaybackMode"], input["MaxMediaPlaylistFragmentResults"] = "ON_DEMAND", maxPlaylistFragments
 			input["HLSFragmentSelector"] = found.selector()
@@ -123,6 +123,9 @@ func (s session) clip(ctx context.Context, name, path string, wanted period, par
 	found, err := s.findWhole(ctx, name, wanted, maxClipFragments, maxClipBytes)
 	if err != nil {
 		return err
+	}
+	if found.keyless > 0 {
+		s.warn("the recording begins without a key frame; the picture begins at the first one")
 	}
 	file, err := os.OpenFile(path+"."+rand.Text()[:8]+".part", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if err != nil {
