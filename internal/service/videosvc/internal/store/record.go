@@ -110,13 +110,36 @@ func (r *reader) reportLoss(ctx context.Context) {
 		return
 	}
 	env.Logger.Warn("a video fragment has lost a record; readers skip it", "stream", r.stream.ARN(), "fragment", number)
-	if _, err := env.KV.Commit(ctx, indexOf(r.stream.ID), kv.Txn{Put: []kv.Put{{Key: lossKey(number)}}}); err != nil {
-		env.Logger.Warn("cannot record the loss of a video fragment; the next reader will retry", "error", err)
+	if err := r.recordLoss(ctx); err != nil {
+		r.store.unrecorded.Store(lostFragment{r.stream.ID, number}, true)
+		env.Logger.Warn("cannot record the loss of a video fragment; a read through each other node will fail at it once", "error", err)
 	}
+}
+
+// lostFragment identifies a fragment by its stream's ID and its number.
+type lostFragment struct {
+	stream string
+	number uint64
+}
+
+// recordLoss writes only while the fence exists, because nothing would remove a row from a deleted index.
+func (r *reader) recordLoss(ctx context.Context) error {
+	rows, partition := r.store.env.KV, indexOf(r.stream.ID)
+	fence, err := rows.Get(ctx, partition, fenceKey)
+	if err != nil || fence.Revision == 0 {
+		return cmp.Or(err, ErrDeleted)
+	}
+	_, err = rows.Commit(ctx, partition, kv.Txn{
+		If: []kv.Condition{{Key: fenceKey, Revision: fence.Revision}}, Put: []kv.Put{{Key: lossKey(r.fragment.Number)}},
+	})
+	return err
 }
 
 // lossWasReported returns false if the index cannot be read. A reader then finds a loss itself.
 func (r *reader) lossWasReported(ctx context.Context) bool {
+	if _, ok := r.store.unrecorded.Load(lostFragment{r.stream.ID, r.fragment.Number}); ok {
+		return true
+	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	item, err := r.store.env.KV.Get(ctx, indexOf(r.stream.ID), lossKey(r.fragment.Number))

@@ -11,6 +11,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
@@ -81,6 +82,8 @@ type Store struct {
 	env     *service.Env
 	writes  *memory.Share
 	commits *notifier
+	// unrecorded has a lostFragment for each loss that this node has found but could not write to the index.
+	unrecorded sync.Map
 }
 
 // New returns the store of a node, and writes nothing.

@@ -235,6 +235,18 @@ func TestFragmentWithALostRecordFailsOnlyOneReaderMidway(t *testing.T) {
 	})
 }
 
+func TestLossThatTheIndexDoesNotTakeIsRememberedByTheNode(t *testing.T) {
+	simulate(t, 1, func(f *fixture) {
+		damaged := f.upload(0, 2, 2*ReadBytes)[0]
+		damaged.Size++
+		must(f.env.KV.Commit(f.ctx, indexOf(f.v.ID), kv.Txn{Delete: [][]byte{fenceKey}})) // as a deletion of the stream does
+		_, midway := io.ReadAll(must(f.Open(f.ctx, f.v, damaged)))
+		_, atOnce := f.Open(f.ctx, f.v, damaged)
+		f.equal("errors", []error{midway, atOnce}, []error{ErrGone, ErrGone})
+		f.equal("revision of the report", must(f.env.KV.Get(f.ctx, indexOf(f.v.ID), lossKey(damaged.Number))).Revision, uint64(0))
+	})
+}
+
 func TestStreamsComeFirstUnderAnAccountCap(t *testing.T) {
 	simulate(t, 24, func(f *fixture) {
 		const orders = "111122223333/eu-west-1/orders"
