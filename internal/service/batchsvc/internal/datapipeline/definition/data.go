@@ -187,12 +187,13 @@ func (s *scope) database() Database {
 // pipeline can load the file, through any data node, and would take an empty field for empty text.
 func (s *scope) needsNullMark(written Data) bool {
 	var needed, misread bool
+	places := s.withCopies(written)
 	for _, id := range slices.Sorted(maps.Keys(s.objects)) {
 		load := s.scope(id, s.runtime) // its problems are reported when it is evaluated itself
 		reads := func(node *scope) bool {
 			input := node.data()
 			// A manifest can name any object that has been written before the load.
-			return written.isReadThrough(input) || input.Manifest && s.waitsFor(id, s.ID)
+			return input.reachesAny(places) || input.Manifest && s.waitsFor(id, s.ID)
 		}
 		if load.typeName != RedshiftCopyActivity || !slices.ContainsFunc(load.follow("input", 1, 1), reads) {
 			continue
@@ -208,10 +209,31 @@ func (s *scope) needsNullMark(written Data) bool {
 	return needed
 }
 
-// isReadThrough reports whether COPY, which takes a path as a prefix, can reach d's objects through a data node.
-func (d Data) isReadThrough(input Data) bool {
-	from, to := input.Location, d.Location
-	return from.Bucket == to.Bucket && (strings.HasPrefix(to.Key, from.Key) || d.Folder && strings.HasPrefix(from.Key, to.Key))
+// withCopies returns written, and the outputs to which the pipeline copies its objects unchanged.
+func (s *scope) withCopies(written Data) []Data {
+	places := []Data{written}
+	for _, id := range s.Activities { // dependencies come first, so a copy of a copy is found too
+		activity := s.scope(id, s.runtime)
+		if activity.typeName == ShellActivity || activity.typeName == SQLActivity {
+			continue
+		}
+		for _, input := range activity.follow("input", 1, 1) {
+			for _, output := range activity.follow("output", 1, 1) {
+				if from, to := input.data(), output.data(); from.reachesAny(places) && from.CopiesUnchanged(to) {
+					places = append(places, to)
+				}
+			}
+		}
+	}
+	return places
+}
+
+// reachesAny reports whether reading d, whose path counts as a prefix, can reach the objects of any of the outputs.
+func (d Data) reachesAny(outputs []Data) bool {
+	return slices.ContainsFunc(outputs, func(output Data) bool {
+		from, to := d.Location, output.Location
+		return from.Bucket == to.Bucket && (strings.HasPrefix(to.Key, from.Key) || output.Folder && strings.HasPrefix(from.Key, to.Key))
+	})
 }
 
 // CopiesUnchanged reports whether a copy from d to a bucket copies objects without parsing their rows.

@@ -202,7 +202,14 @@ warehouse|type=RedshiftDatabase|clusterId=any
 	if step, err := unrelated.Step("dump", runtime); err != nil || step.Outputs[0].MarkNull {
 		t.Errorf("a manifest that does not wait for the file: got %+v, %v", step.Outputs, err)
 	}
+	const relay = `other|filePath=s3://b/elsewhere
+relay|type=CopyActivity|input=>csv|output=>archive
+archive|type=S3DataNode|directoryPath=s3://b/archive
+copy|input=>archive|dependsOn=>relay
+`
 	for change, want := range map[string]bool{
+		relay:                                true,
+		relay + "archive|compression=gzip":   false, // the relay parses the rows, and marks NULL itself
 		`copy|commandOptions=NULL AS '\\N'`:  true,
 		"":                                   true,
 		"copy|input=>listed":                 true,
