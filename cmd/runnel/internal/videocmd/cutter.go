@@ -17,6 +17,7 @@ const (
 	maxSpan          = 19 * time.Second       // below PutMedia's limit
 	maxFragmentBytes = 32 << 20
 	dropoutSteps     = 5  // usual intervals between frames
+	maxBFrames       = 16 // in a row, from x264 and x265
 	maxStillFrames   = 10 // a burst that is stamped on arrival can have this many at one time
 
 	// epochTimes is the least timestamp that is taken to count from 1970.
@@ -53,14 +54,23 @@ type pace struct {
 	rise     time.Duration // by how much the highest time last rose
 	bFrames  int           // the frames that have been stored since, and that divide that rise
 	previous time.Duration // the interval within the rise before
+	longest  int           // the most B-frames in any earlier rise
 }
 
-func (p *pace) advance(rise time.Duration) { *p = pace{rise: rise, previous: p.current()} }
+func (p *pace) advance(rise time.Duration) {
+	*p = pace{rise: rise, previous: p.current(), longest: max(p.longest, p.bFrames)}
+}
 
 func (p *pace) current() time.Duration { return p.rise / time.Duration(p.bFrames+1) }
 
 // interval is the lesser of the last two estimates, so that one dropout does not hide the next.
 func (p *pace) interval() time.Duration { return min(p.current(), cmp.Or(p.previous, p.current())) }
+
+// isUnusual reports whether a gap is too long for the B-frames that may still fill it.
+func (p *pace) isUnusual(gap time.Duration) bool {
+	expected := min(max(p.longest, p.bFrames), maxBFrames)
+	return gap/time.Duration(dropoutSteps+expected) > p.interval()
+}
 
 // cutter regroups blocks into fragments that begin at key frames, because muxers end clusters anywhere.
 // Blocks keep their order.
@@ -114,7 +124,7 @@ func (c *cutter) add(b block) error {
 	begins = begins && (b.Time-c.extent.from > maxGap || slices.ContainsFunc(c.blocks, c.leads))
 	// A dropout inside a fragment would not be listed as a gap.
 	gap := b.Time - c.extent.to
-	if dropout := gap > maxGap && gap/dropoutSteps > c.pace.interval(); begins || dropout {
+	if dropout := gap > maxGap && c.pace.isUnusual(gap); begins || dropout {
 		if err := c.flush(); err != nil {
 			return err
 		}

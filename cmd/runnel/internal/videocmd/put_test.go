@@ -118,6 +118,7 @@ func TestCuts(t *testing.T) {
 		"dropout":             "K0 p80 p40 | p18990 a19010 p18950",
 		"short dropout":       "K0 p40 | a8000 p8010",
 		"slow B-frames":       "K0 p800 p200 p400 p600 | p4600 p1000 p1200 p4400",
+		"many B-frames":       "K0 p1400 p200 p400 p600 p800 p1000 p1200 p1600 p3000 p1800",
 		"two dropouts":        "K0 p40 | p8000 | p16000 p16040",
 		"a lower frame rate":  "K0 p40 | p2040 | p4040 p6040 p8040",
 		"pictures resume":     "K0 | a20000 a22000 | K22010",
