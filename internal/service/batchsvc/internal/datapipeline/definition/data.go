@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"net/url"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -193,7 +194,7 @@ func (s *scope) needsNullMark(written Data) bool {
 		reads := func(node *scope) bool {
 			input := node.data()
 			// A manifest can name any object that has been written before the load.
-			return input.reachesAny(places) || input.Manifest && s.waitsFor(id, s.ID)
+			return slices.ContainsFunc(places, input.reaches) || input.Manifest && s.waitsFor(id, s.ID)
 		}
 		if load.typeName != RedshiftCopyActivity || !slices.ContainsFunc(load.follow("input", 1, 1), reads) {
 			continue
@@ -219,8 +220,8 @@ func (s *scope) withCopies(written Data) []Data {
 		}
 		for _, input := range activity.follow("input", 1, 1) {
 			for _, output := range activity.follow("output", 1, 1) {
-				if from, to := input.data(), output.data(); from.reachesAny(places) && from.CopiesUnchanged(to) {
-					places = append(places, to)
+				if from, to := input.data(), output.data(); slices.ContainsFunc(places, from.reaches) && from.CopiesUnchanged(to) {
+					places = append(places, from.copyOf(places, to))
 				}
 			}
 		}
@@ -228,12 +229,24 @@ func (s *scope) withCopies(written Data) []Data {
 	return places
 }
 
-// reachesAny reports whether reading d, whose path counts as a prefix, can reach the objects of any of the outputs.
-func (d Data) reachesAny(outputs []Data) bool {
-	return slices.ContainsFunc(outputs, func(output Data) bool {
-		from, to := d.Location, output.Location
-		return from.Bucket == to.Bucket && (strings.HasPrefix(to.Key, from.Key) || output.Folder && strings.HasPrefix(from.Key, to.Key))
-	})
+// copyOf returns the part of an output to which an unchanged copy from d takes the objects in places.
+// The rest of a folder may have unrelated files.
+func (d Data) copyOf(places []Data, to Data) Data {
+	reached := slices.DeleteFunc(slices.Clone(places), func(place Data) bool { return !d.reaches(place) })
+	relative, inside := strings.CutPrefix(reached[0].Location.Key, d.Location.Key)
+	switch {
+	case to.Folder && !d.Folder:
+		to.Location, to.Folder = to.Location.Join(path.Base(d.Location.Key)), false
+	case to.Folder && inside && len(reached) == 1:
+		to.Location, to.Folder = to.Location.Join(relative), reached[0].Folder
+	}
+	return to
+}
+
+// reaches reports whether reading d, whose path counts as a prefix, can reach the objects of an output.
+func (d Data) reaches(output Data) bool {
+	from, to := d.Location, output.Location
+	return from.Bucket == to.Bucket && (strings.HasPrefix(to.Key, from.Key) || output.Folder && strings.HasPrefix(from.Key, to.Key))
 }
 
 // CopiesUnchanged reports whether a copy from d to a bucket copies objects without parsing their rows.

@@ -207,7 +207,16 @@ relay|type=CopyActivity|input=>csv|output=>archive
 archive|type=S3DataNode|directoryPath=s3://b/archive
 copy|input=>archive|dependsOn=>relay
 `
+	const (
+		oneFile = relay + "relay|input=>part\npart|type=S3DataNode|filePath=s3://b/out/2024/part\ncopy|input=>other\n"
+		parent  = relay + "relay|input=>all\nall|type=S3DataNode|directoryPath=s3://b/out\ncopy|input=>other\n"
+	)
 	for change, want := range map[string]bool{
+		oneFile + "other|filePath=s3://b/archive/part":     true,
+		oneFile + "other|filePath=s3://b/archive/vendor":   false,
+		parent + "other|filePath=s3://b/archive/2024/part": true,
+		parent + "other|filePath=s3://b/archive/vendor":    false,
+
 		relay:                                true,
 		relay + "archive|compression=gzip":   false, // the relay parses the rows, and marks NULL itself
 		`copy|commandOptions=NULL AS '\\N'`:  true,
