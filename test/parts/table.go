@@ -182,8 +182,13 @@ var parts = []part{
 	},
 
 	{
-		name: "clients-python", about: "boto3 and the AWS CLI on one node and three; queues, PyAthena, awswrangler",
-		command: "RUNNEL_FULL=1 test/clients/run.sh bin/runnel python events queues athena", server: everyService,
+		name: "clients-python", about: "boto3 and the AWS CLI on one node and three",
+		command: "RUNNEL_FULL=1 test/clients/run.sh bin/runnel python", server: everyService,
+		files: []string{"test/clients", "test/drift", "examples", "docs", "README.md"},
+	},
+	{
+		name: "clients-services", about: "Python clients of functions' events and of queues; PyAthena and awswrangler",
+		command: "RUNNEL_FULL=1 test/clients/run.sh bin/runnel events queues athena", server: everyService,
 		files: []string{"test/clients", "test/drift", "examples", "docs", "README.md"},
 	},
 	{
