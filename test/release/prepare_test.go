@@ -137,7 +137,7 @@ func build(tree, out string) error {
 }
 
 // runGo runs a go command in a source tree and returns its output. It uses the
-// compiler flags of the shipped binary, so that all trees share one set of
+// same compiler flags as CI's tests, so that all trees share one set of
 // compiled dependencies in the build cache.
 func runGo(tree, command string, args ...string) ([]byte, error) {
 	var stderr bytes.Buffer
