@@ -71,8 +71,14 @@ func TestCopiersSpreadOverTheNodesThatRunTheService(t *testing.T) {
 		enabled.mirror("m", a, "orders")
 		w.await("each shard is copied by its leader or a stand-in", func() error {
 			m := enabled.awaitStatus("m", "it has caught up", caughtUp)
+			// Route reads one node's replica of the metadata, which can be behind the node that reported the status.
+			w.check(b.broker().Cluster().ReadBarrier(w.ctx))
 			_, leaders := b.broker().Route(w.ctx, "orders")
-			for i, sh := range m.GetStreams()[0].GetShards() {
+			copied := m.GetStreams()[0].GetShards()
+			if len(copied) != shards || len(leaders) != shards {
+				t.Fatalf("the mirror has caught up with %d shards, and the copy has %d open; want %d", len(copied), len(leaders), shards)
+			}
+			for i, sh := range copied {
 				if disabled := leaders[i] == b.servers[2].node.ID(); disabled == (sh.GetNode() == leaders[i]) {
 					return fmt.Errorf("%v has the leader %s", sh, leaders[i])
 				}
