@@ -11,7 +11,7 @@ import (
 const (
 	// noiseMargin is how far inside the band the uncertainty of a bin's load may reach.
 	noiseMargin = 0.05
-	// negligible is load that is not worth moving away from a large shard.
+	// negligible is load that cannot overload a bin, and is not worth moving away from a large shard.
 	negligible = 0.02
 )
 
@@ -53,6 +53,9 @@ func attainableLevel(bins []*bin) float64 {
 // evenLoad moves busy shards. Every move lowers the higher level of its two bins, so moves end.
 func (m *model) evenLoad(bins []*bin) {
 	fair := m.markLoad(bins)
+	for _, b := range bins {
+		b.relieving = b.over
+	}
 	if !m.shed(bins, fair) {
 		return
 	}
@@ -85,7 +88,12 @@ func (m *model) shed(bins []*bin, fair float64) bool {
 // below where the source began; otherwise noise could send the shard back.
 func (m *model) pickBusy(from, to *bin, fair float64) *shard {
 	high, low := from.level(byLoad), to.level(byLoad)
-	if high-low <= closeEnough*fair {
+	gap := from.series().plus(-1, to.series())
+	apart := high-low > closeEnough*fair
+	// An overloaded bin gives up small shards until the gap is close enough beyond doubt. If it stopped as soon
+	// as noise could explain the gap, it might stay at the edge of the band, and later samples would restart it.
+	finishing := from.relieving && !gap.below(m.samples, closeEnough*fair)
+	if !apart && !finishing {
 		return nil
 	}
 	largest := 0.0
@@ -93,7 +101,6 @@ func (m *model) pickBusy(from, to *bin, fair float64) *shard {
 		largest = max(largest, s.load)
 	}
 	onlyLargest := high-largest/from.weight < negligible*fair
-	gap := from.series().plus(-1, to.series())
 	for _, g := range from.descending(byLoad) {
 		var best *shard
 		bestScore := 0.0
@@ -110,7 +117,8 @@ func (m *model) pickBusy(from, to *bin, fair float64) *shard {
 			if 2*score > bestScore && surplus(from, to, byStream(s.ID.Stream)) > 0 {
 				score *= 2 // a stream's shards tend to get busy together
 			}
-			if score > bestScore && m.leavesMargin(gap, s.series, to) {
+			small := s.load < negligible*fair*to.weight
+			if score > bestScore && (finishing && small || apart && m.leavesMargin(gap, s.series, to)) {
 				best, bestScore = s, score
 			}
 		}

@@ -47,6 +47,7 @@ type bin struct {
 	groups []*group
 
 	over, under bool // outside the band when the current stage began
+	relieving   bool // overloaded beyond doubt when the moves for load began
 }
 
 func newModel(in Input, l *layout.Layout) *model {

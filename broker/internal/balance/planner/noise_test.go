@@ -3,6 +3,8 @@ package planner
 import (
 	"slices"
 	"testing"
+
+	"github.com/runnel-io/runnel/stream"
 )
 
 // scatter adds samples in which each shard gets one record on average, by random keys.
@@ -28,6 +30,29 @@ func TestShardsThatAreHighByChanceAreNotPreferred(t *testing.T) {
 			w.scatter(1)
 			if _, moves := w.settle(t); moves > 0 {
 				t.Errorf("%d samples: steady load caused %d moves", samples, moves)
+			}
+		}
+	}
+}
+
+// A metadata leader that is elected during growth plans by the fewest samples that it may.
+func TestAPlanFromFewSamplesNeedsNoLaterCorrection(t *testing.T) {
+	for seed := range uint64(8) {
+		w := newWorld(seed, 0, slices.Repeat([]int{2}, 5)...)
+		for id := range stream.StreamID(5) {
+			w.create(id+1, 1000, 10)
+		}
+		w.scatter(Window + 1)
+		w.join(slices.Repeat([]int{2}, 10)...)
+		w.Samples = minSamples
+		if w.settle(t); w.peak(uniform) > overloaded-noiseMargin {
+			t.Errorf("seed %d: the true peak is %.2f, which noise can carry out of the band", seed, w.peak(uniform))
+		}
+		for range 2 * Window {
+			w.scatter(1)
+			w.Samples = min(w.Samples+1, Window)
+			if _, moves := w.settle(t); moves > 0 {
+				t.Errorf("seed %d: steady load caused %d moves", seed, moves)
 			}
 		}
 	}
