@@ -41,7 +41,7 @@ RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' 
 faults cluster growth bench-growth tier delivery sql-kills queue-kills trigger-kills query-kills video-kills bench-video bench-query delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
 
 .PHONY: build run demo test test-integration test-all test-changed test-parts test-full test-real test-release test-drift race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster tier delivery sql-kills delivery-java torture ci tools clean planted \
-	growth bench-growth bench-sql bench-queue bench-mirror queue-kills trigger-kills query-kills video-kills bench-video bench-query bench-trino bench-jobs image-duckdb image dist test-package test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
+	growth figures bench-growth bench-sql bench-queue bench-mirror queue-kills trigger-kills query-kills video-kills bench-video bench-query bench-trino bench-jobs image-duckdb image dist test-package test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
 
 build: ## the one binary, as it ships
 	CGO_ENABLED=0 $(GO) build $(SHIPPED) $$(grep ^- cmd/runnel/gcflags.txt) -ldflags "$(LDFLAGS)" -o bin/runnel ./cmd/runnel
@@ -208,6 +208,9 @@ planted: ## deliberate bugs, each of which a test must catch; PART=1/3 for a thi
 bench: build ## puts, replay, tiered replay and scaling; see docs/benchmarks.md
 	CGO_ENABLED=0 $(GO) build -trimpath -o bin/onenode ./bench/onenode
 	bin/onenode -runnel bin/runnel
+
+figures: ## every benchmark behind the published figures, or those in NAMES; takes hours
+	bench/measure.sh $(NAMES)
 
 bench-peers: build ## Runnel beside JetStream, Kafka, Benthos and kinesalite; fetches them into bin/peers
 	GO="$(GO)" bench/peers/install.sh

@@ -213,7 +213,7 @@ func BenchmarkKVAgainstPuts(b *testing.B) {
 			nodes := testcluster.StartCluster(b, 3, func(cfg *node.Config) { cfg.DataDir = b.TempDir() })
 			testcluster.Create(b, nodes[0].Client(b), "s", 12)
 			kvCreate(b, nodes[0], "first", kv.Txn{})
-			value, revisions := make([]byte, 200), make([]uint64, callers)
+			value, revisions := testenv.Noise("value", 200), make([]uint64, callers)
 			write := func(caller int) error {
 				key := fmt.Appendf(nil, "caller-%d", caller)
 				revision, err := nodes[caller%3].KV().Commit(b.Context(), kv.Partition(fmt.Sprint(caller%partitions)), kv.Txn{

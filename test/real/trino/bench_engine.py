@@ -9,8 +9,14 @@ import time
 
 import pytest
 
-ROUNDS = 5
+WARM_UPS, ROUNDS = 10, 5
 ROWS = "SELECT x * 1000 + y AS id, y AS k, CAST(uuid() AS varchar) AS s, random() AS v FROM UNNEST(sequence(0, {})) a(x), UNNEST(sequence(0, 999)) b(y)"
+
+
+@pytest.fixture(scope="session")
+def jvm_options():
+    """Trino keeps its optimizing compiler, as in production."""
+    return []
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -45,7 +51,7 @@ def seconds(run, sql):
 ])
 def test_time(engine, trino_url, direct_catalog, sql):
     alone = functools.partial(direct, trino_url, direct_catalog)
-    rounds = [(seconds(alone, sql), seconds(engine.run, sql)) for _ in range(1 + ROUNDS)][1:]
+    rounds = [(seconds(alone, sql), seconds(engine.run, sql)) for _ in range(WARM_UPS + ROUNDS)][WARM_UPS:]
     own, through = (statistics.median(times) for times in zip(*rounds, strict=True))
     print(f"\nTrino {own:6.3f} s, through Runnel {through:6.3f} s, allowed {1.1 * own + 0.2:6.3f} s: {sql}")
     assert through <= 1.1 * own + 0.2

@@ -12,12 +12,18 @@ from nodes import free_ports
 
 
 @pytest.fixture(scope="session")
-def trino_url(tmp_path_factory):
+def jvm_options():
+    """Trino starts and runs short tests sooner without the optimizing compiler."""
+    return ["-XX:TieredStopAtLevel=1"]
+
+
+@pytest.fixture(scope="session")
+def trino_url(tmp_path_factory, jvm_options):
     if "TRINO_URL" in os.environ:
         yield os.environ["TRINO_URL"]
         return
     work, port = tmp_path_factory.mktemp("trino"), free_ports("http")["http"]
-    command = [ROOT / "deploy/trino/start.sh", str(port), "-XX:TieredStopAtLevel=1"]
+    command = [ROOT / "deploy/trino/start.sh", str(port), *jvm_options]
     with server(command, work / "log", "SERVER STARTED", env=os.environ | {"TRINO_DIR": str(work)}):
         yield f"http://127.0.0.1:{port}"
 

@@ -1,0 +1,145 @@
+#!/usr/bin/env bash
+# Runs the benchmarks behind the published figures, one after another, and writes their output to
+# bin/figures/COMMIT/NAME.log. A benchmark that already has a log there is skipped, so an interrupted run can continue.
+# Needs what `make test-all` needs, 30 GB of disk and an otherwise idle machine.
+# Usage: bench/measure.sh [NAME...]   runs the named benchmarks, or all
+set -euo pipefail
+cd "$(dirname "$0")/.."
+source .ci/env
+
+# Each function that has a name in this list is one benchmark.
+all=(
+	streams kinesalite parquet replay replay_cold replay_large replay_tiered latency growth idle failover
+	key_value tables buckets sql sql_latency sql_scaling queries trino sensors partitions queues functions jobs video mirrors
+	stacks start console repair generator codecs drills
+)
+
+streams() { peers -quick -length 4s; }
+kinesalite() { peers -only put-records -rounds 3 -warm 1s -length 4s -fill 700; }
+parquet() { peers -only rows -rounds 3 -warm 1s -length 4s; }
+replay() { onenode -only replay; }
+replay_cold() { onenode -only replay -cold; }
+replay_large() { onenode -only replay -cold -scale 10 -rounds 1; }
+replay_tiered() { onenode -only tiered; }
+
+latency() {
+	for _ in 1 2 3; do
+		onenode -nodes 3 -scale 0.1 -rounds 1 -only single1
+		on_new_node produce --duration 5s --rate max --callers 128
+		on_new_node fanout --duration 10s --rate 30000 --batch 500 --callers 16 --readers 1 --http2-push
+	done
+}
+
+growth() { make -o build bench-growth; }
+idle() { benchmark faults 'Idle|Survey' ./test/growth -benchtime 1x; }
+
+failover() {
+	RUNNEL_LEADER_KILLS=50 go test -tags grpcnotrace,faults -count=1 -timeout 30m -v \
+		-run '^Test(LeaderKills|Freeze|HungDisk|Partition)$' ./test/cluster
+}
+
+key_value() { benchmark "" KVAgainstPuts ./node -benchtime 4x -count 3; }
+
+tables() {
+	npm install --prefix bin/dynalite --ignore-scripts --loglevel=error dynalite@4
+	PATH=$PWD/bin/dynalite/node_modules/.bin:$PATH benchmark integration 'Dynalite|ChangeLatency' ./service/tablesvc -benchtime 1x
+}
+
+buckets() { benchmark "" LargeObject ./service/bucketsvc -benchtime 3x; }
+
+sql() {
+	test/real/flink/install.sh
+	benchmark real Flink ./service/sqlsvc/internal/compare -node
+}
+
+sql_latency() { benchmark faults 'Latency|Idle' ./test/sql -benchtime 1x; }
+sql_scaling() { benchmark "" Scaling ./service/sqlsvc/internal/engine -benchtime 1x; }
+
+queries() {
+	make -o build bench-query
+	benchmark integration Readers/lenient ./service/querysvc/internal/scan -benchtime 5x
+}
+
+trino() { make -o build bench-trino; }
+sensors() { PATH=$(dirname "$RUNNEL_PYTHON"):$PATH .ci/isolated examples/sensors/benchmark; }
+partitions() { benchmark integration FindDay ./service/querysvc/internal/executor; }
+
+queues() {
+	peers -only queue-10,queue-100,queue-latency -rounds 3 -warm 1s -length 3s
+	benchmark "" BacklogMemory ./service/queuesvc/internal/dispatch -benchtime 1x
+}
+
+functions() { benchmark faults PutToFunction ./test/function -benchtime 1x; }
+jobs() { make -o build bench-jobs; }
+video() { make -o build bench-video; }
+mirrors() { make -o build bench-mirror; }
+
+stacks() {
+	benchmark "" '^BenchmarkCreate$' ./internal/service/stacksvc -benchtime 3x
+	benchmark "" SessionPuts ./internal/service/iamsvc
+}
+
+start() { benchmark release '^BenchmarkStart' ./test/release -benchtime 9x; }
+console() { make -o build bench-console; }
+repair() { benchmark faults Repair ./test/faults -benchtime 1x; }
+generator() { benchmark "" Generator ./cmd/runnel/internal/workload -benchtime 1x; }
+codecs() { benchmark "" Events ./internal/domain/tier; }
+drills() { deploy/drills.sh bin/runnel; }
+
+# benchmark TAG PATTERN PACKAGE [FLAG...] runs Go benchmarks.
+benchmark() { go test -tags "grpcnotrace,$1" -exec "$PWD/.ci/isolated" -run '^$' -bench "$2" "${@:3}"; }
+
+onenode() {
+	go build -o bin/onenode ./bench/onenode
+	.ci/isolated bin/onenode "$@"
+}
+
+# The samples are kept, because the page has ratios that the tables do not print.
+peers() {
+	bench/peers/install.sh
+	go -C bench/peers build -o "$PWD/bin/peers/peers" .
+	rm -f "$logs/$name.json"
+	.ci/isolated bin/peers/peers -results "$logs/$name.json" -markdown "$logs/$name.md" "$@"
+}
+
+# on_new_node ARGUMENT... runs `runnel bench` over the AWS protocol against an empty node.
+on_new_node() {
+	# shellcheck disable=SC2016 # The inner shell expands these.
+	.ci/isolated bash -euc '
+		data=$(mktemp -d)
+		bin/runnel dev --quotas off --data-dir "$data" >/dev/null &
+		trap "kill $!; wait; rm -r $data" EXIT
+		curl -fsS -o /dev/null --noproxy "*" --retry 30 --retry-delay 1 --retry-all-errors http://127.0.0.1:7071/readyz
+		bin/runnel bench "$@" --protocol json --shards 8' bash "$@"
+}
+
+for name; do
+	if [[ " ${all[*]} " != *" $name "* ]]; then
+		echo "there is no benchmark \"$name\"; choose from: ${all[*]}" >&2
+		exit 2
+	fi
+done
+
+logs=bin/figures/$(git describe --always --dirty --exclude '*')
+mkdir -p "$logs"
+.ci/install "$installed"
+make build
+
+failed=()
+for name in "${@:-${all[@]}}"; do
+	[ ! -e "$logs/$name.log" ] || continue
+	began=$SECONDS
+	# Inside a condition, bash would ignore -e, and a failed command would not end its benchmark.
+	set +e
+	(set -e; "$name") >"$logs/$name.unfinished" 2>&1
+	status=$?
+	set -e
+	if [ $status = 0 ]; then
+		mv "$logs/$name.unfinished" "$logs/$name.log"
+		echo "$name took $((SECONDS - began)) s: $logs/$name.log"
+	else
+		echo "$name FAILED after $((SECONDS - began)) s: $logs/$name.unfinished"
+		failed+=("$name")
+	fi
+done
+[ ${#failed[@]} = 0 ]
