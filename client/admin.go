@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -55,6 +56,12 @@ func (c *Client) open(ctx context.Context, attempt func(context.Context) error, 
 	return err
 }
 
+// connectFailures occur before a connection takes its first call. grpc-go distinguishes them only in the text of its errors.
+var connectFailures = []string{
+	"Error while dialing", "authentication handshake failed", "failed to write client preface", "failed to write initial settings frame",
+	"failed to write window update", "error reading server preface", "initial http2 frame from server is not a settings frame",
+}
+
 // outcome tells a failure that surely changed nothing from one that may have.
 func outcome(err error) error {
 	if err == nil {
@@ -65,7 +72,7 @@ func outcome(err error) error {
 	if !ok || len(st.Details()) > 0 {
 		return mapped
 	}
-	neverSent := strings.Contains(st.Message(), "Error while dialing") || strings.Contains(st.Message(), "authentication handshake failed")
+	neverSent := slices.ContainsFunc(connectFailures, func(text string) bool { return strings.Contains(st.Message(), text) })
 	switch st.Code() {
 	case codes.Unavailable, codes.Canceled, codes.DeadlineExceeded, codes.Unknown:
 		if !neverSent {
