@@ -2,6 +2,9 @@ module github.com/runnel-io/runnel
 
 go 1.26.0
 
+// Tests install third-party programs there, and some of them contain Go files.
+ignore ./bin
+
 require (
 	github.com/Azure/azure-sdk-for-go/sdk/azcore v1.20.0
 	github.com/Azure/azure-sdk-for-go/sdk/azidentity v1.13.1
