@@ -90,15 +90,19 @@ func (m *model) pickBusy(from, to *bin, fair float64) *shard {
 	high, low := from.level(byLoad), to.level(byLoad)
 	gap := from.series().plus(-1, to.series())
 	apart := high-low > closeEnough*fair
-	// An overloaded bin gives up small shards until the gap is close enough beyond doubt. If it stopped as soon
-	// as noise could explain the gap, it might stay at the edge of the band, and later samples would restart it.
-	finishing := from.relieving && !gap.below(m.samples, closeEnough*fair)
-	if !apart && !finishing {
+	if !apart && !from.relieving {
 		return nil
 	}
 	largest := 0.0
 	for s := range from.shards {
 		largest = max(largest, s.load)
+	}
+	// An overloaded bin gives up small shards until the gap is close enough beyond doubt. If it stopped as soon
+	// as noise could explain the gap, it might stay at the edge of the band, and later samples would restart it.
+	// A bin with a large shard does stop there, or that shard's swings would send small ones back and forth.
+	finishing := from.relieving && largest < noiseMargin*fair*from.weight && !gap.below(m.samples, closeEnough*fair)
+	if !apart && !finishing {
+		return nil
 	}
 	onlyLargest := high-largest/from.weight < negligible*fair
 	for _, g := range from.descending(byLoad) {

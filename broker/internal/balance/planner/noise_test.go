@@ -58,6 +58,30 @@ func TestAPlanFromFewSamplesNeedsNoLaterCorrection(t *testing.T) {
 	}
 }
 
+// Each node has one erratic shard with three quarters of its load. Now and then, a whole window is high by chance.
+func TestSwingsOfALargeShardMoveFewSmallOnes(t *testing.T) {
+	const nodes, smallPerNode = 3, 100
+	w := newWorld(2, 0, 1, 1, 1)
+	w.create(1, nodes*(1+smallPerNode), nodes)
+	load := func(shard int) float64 {
+		if shard < nodes {
+			return 6 * smallPerNode * mib * w.rng.Float64()
+		}
+		return mib
+	}
+	w.run(Window, 0, load)
+	moved, corrections := 0, 0
+	for range 1000 {
+		w.run(1, 0, load)
+		if _, moves := w.settle(t); moves > 0 {
+			moved, corrections = moved+moves, corrections+1
+		}
+	}
+	if moved > corrections*smallPerNode/2 {
+		t.Errorf("%d corrections moved %d shards", corrections, moved)
+	}
+}
+
 func TestUnevenFlushesAreNotCalledBalanced(t *testing.T) {
 	for _, background := range []float64{0, mib} {
 		for _, period := range []int{3, 6, Window} {
