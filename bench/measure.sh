@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs the benchmarks behind the published figures, one after another, and writes their output to
-# bin/figures/COMMIT/NAME.log. A benchmark that already has a log there is skipped, so an interrupted run can continue.
-# Needs what `make test-all` needs, 30 GB of disk and an otherwise idle machine.
+# bin/figures/COMMIT/NAME.log, where COMMIT is the last one that changed more than Markdown. A benchmark that already has
+# a log there is skipped, so an interrupted run can continue. The output of one that fails is kept as NAME.TIME.failed.
+# Needs what `make test-all` needs, jq, 30 GB of disk and an otherwise idle machine.
 # Usage: bench/measure.sh [NAME...]   runs the named benchmarks, or all
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -11,7 +12,7 @@ source .ci/env
 all=(
 	streams kinesalite parquet replay replay_cold replay_large replay_tiered latency growth idle failover
 	key_value tables buckets sql sql_latency sql_scaling queries trino sensors partitions queues functions jobs video mirrors
-	stacks start console repair generator codecs drills
+	stacks start client console repair generator codecs drills
 )
 
 streams() { peers -quick -length 4s; }
@@ -34,7 +35,7 @@ growth() { make -o build bench-growth; }
 idle() { benchmark faults 'Idle|Survey' ./test/growth -benchtime 1x; }
 
 failover() {
-	RUNNEL_LEADER_KILLS=50 go test -tags grpcnotrace,faults -count=1 -timeout 30m -v \
+	RUNNEL_LEADER_KILLS=50 .ci/unskipped go test -tags grpcnotrace,faults -count=1 -timeout 30m -v \
 		-run '^Test(LeaderKills|Freeze|HungDisk|Partition)$' ./test/cluster
 }
 
@@ -61,7 +62,7 @@ queries() {
 }
 
 trino() { make -o build bench-trino; }
-sensors() { PATH=$(dirname "$RUNNEL_PYTHON"):$PATH .ci/isolated examples/sensors/benchmark; }
+sensors() { RUNNEL=$RUNNEL_BINARY PATH=$(dirname "$RUNNEL_PYTHON"):$PATH .ci/isolated examples/sensors/benchmark; }
 partitions() { benchmark integration FindDay ./service/querysvc/internal/executor; }
 
 queues() {
@@ -79,7 +80,8 @@ stacks() {
 	benchmark "" SessionPuts ./internal/service/iamsvc
 }
 
-start() { benchmark release '^BenchmarkStart' ./test/release -benchtime 9x; }
+start() { beside_release '^BenchmarkStart' -benchtime 9x; }
+client() { beside_release ClientRates -rates.rounds 11 -rates.duration 2s; }
 console() { make -o build bench-console; }
 repair() { benchmark faults Repair ./test/faults -benchtime 1x; }
 generator() { benchmark "" Generator ./cmd/runnel/internal/workload -benchtime 1x; }
@@ -88,6 +90,9 @@ drills() { deploy/drills.sh bin/runnel; }
 
 # benchmark TAG PATTERN PACKAGE [FLAG...] runs Go benchmarks.
 benchmark() { go test -tags "grpcnotrace,$1" -exec "$PWD/.ci/isolated" -run '^$' -bench "$2" "${@:3}"; }
+
+# beside_release PATTERN [FLAG...] runs benchmarks that build a release, for which they may have to download modules.
+beside_release() { go test -tags grpcnotrace,release -run '^$' -bench "$1" ./test/release "${@:2}"; }
 
 onenode() {
 	go build -o bin/onenode ./bench/onenode
@@ -98,8 +103,7 @@ onenode() {
 peers() {
 	bench/peers/install.sh
 	go -C bench/peers build -o "$PWD/bin/peers/peers" .
-	rm -f "$logs/$name.json"
-	.ci/isolated bin/peers/peers -results "$logs/$name.json" -markdown "$logs/$name.md" "$@"
+	.ci/isolated bin/peers/peers -results "$attempt.json" -markdown "$attempt.md" "$@"
 }
 
 # on_new_node ARGUMENT... runs `runnel bench` over the AWS protocol against an empty node.
@@ -120,7 +124,12 @@ for name; do
 	fi
 done
 
-logs=bin/figures/$(git describe --always --dirty --exclude '*')
+code=(. ':!*.md')
+if [ -n "$(git status --porcelain -- "${code[@]}")" ]; then
+	echo "commit your changes first, so that the figures belong to a commit" >&2
+	exit 2
+fi
+logs=bin/figures/$(git log -1 --format=%h -- "${code[@]}")
 mkdir -p "$logs"
 .ci/install "$installed"
 make build
@@ -128,17 +137,17 @@ make build
 failed=()
 for name in "${@:-${all[@]}}"; do
 	[ ! -e "$logs/$name.log" ] || continue
-	began=$SECONDS
+	began=$SECONDS attempt=$logs/$name.$(date +%s)
 	# Inside a condition, bash would ignore -e, and a failed command would not end its benchmark.
 	set +e
-	(set -e; "$name") >"$logs/$name.unfinished" 2>&1
+	(set -e; "$name") >"$attempt.failed" 2>&1
 	status=$?
 	set -e
 	if [ $status = 0 ]; then
-		mv "$logs/$name.unfinished" "$logs/$name.log"
+		mv "$attempt.failed" "$logs/$name.log"
 		echo "$name took $((SECONDS - began)) s: $logs/$name.log"
 	else
-		echo "$name FAILED after $((SECONDS - began)) s: $logs/$name.unfinished"
+		echo "$name FAILED after $((SECONDS - began)) s: $attempt.failed"
 		failed+=("$name")
 	fi
 done

@@ -207,17 +207,21 @@ func TestKVAsksAClusterToFinalize(t *testing.T) {
 //
 //	go test -run '^$' -bench KVAgainstPuts -benchtime 10x ./node
 func BenchmarkKVAgainstPuts(b *testing.B) {
-	const callers = 256
+	const callers, valueBytes, values = 256, 200, 100_000
+	// Equal values would be compressed within a block.
+	noise := testenv.Noise("values", values*valueBytes)
+	var used atomic.Int64
+	value := func() []byte { return noise[used.Add(1)%values*valueBytes:][:valueBytes] }
 	for _, partitions := range []int{1, callers} {
 		b.Run(fmt.Sprint("partitions=", partitions), func(b *testing.B) {
 			nodes := testcluster.StartCluster(b, 3, func(cfg *node.Config) { cfg.DataDir = b.TempDir() })
 			testcluster.Create(b, nodes[0].Client(b), "s", 12)
 			kvCreate(b, nodes[0], "first", kv.Txn{})
-			value, revisions := testenv.Noise("value", 200), make([]uint64, callers)
+			revisions := make([]uint64, callers)
 			write := func(caller int) error {
 				key := fmt.Appendf(nil, "caller-%d", caller)
 				revision, err := nodes[caller%3].KV().Commit(b.Context(), kv.Partition(fmt.Sprint(caller%partitions)), kv.Txn{
-					If: []kv.Condition{{Key: key, Revision: revisions[caller]}}, Put: []kv.Put{{Key: key, Value: value}},
+					If: []kv.Condition{{Key: key, Revision: revisions[caller]}}, Put: []kv.Put{{Key: key, Value: value()}},
 				})
 				if failed, ok := errors.AsType[*kv.ConditionError](err); ok { // after an unknown outcome
 					revisions[caller] = failed.Revision
@@ -227,7 +231,7 @@ func BenchmarkKVAgainstPuts(b *testing.B) {
 				return err
 			}
 			put := func(caller int) error {
-				results, err := nodes[caller%3].Broker().Put(b.Context(), "s", []broker.PutRecord{{PartitionKey: fmt.Sprint("caller-", caller), Data: value}})
+				results, err := nodes[caller%3].Broker().Put(b.Context(), "s", []broker.PutRecord{{PartitionKey: fmt.Sprint("caller-", caller), Data: value()}})
 				if err != nil {
 					return err
 				}
