@@ -33,6 +33,8 @@ func onFabric(t *testing.T, test func(t *testing.T, p pair)) {
 		p.a.Crash()
 		p.b.Crash()
 		time.Sleep(time.Second)
+		p.mu.Lock()
+		defer p.mu.Unlock()
 		if len(p.circuits) > 0 {
 			t.Errorf("%d circuits are left", len(p.circuits))
 		}

@@ -46,9 +46,12 @@ func TestAddressIsFreeOnlyWithoutListener(t *testing.T) {
 			want(t, "listen", err, nil)
 			_, err = ListenAt(t, addr)
 			want(t, "listen twice", err, syscall.EADDRINUSE)
-			time.AfterFunc(time.Millisecond, func() { _ = l.Close() })
+			closed := make(chan error, 1)
+			time.AfterFunc(time.Millisecond, func() { closed <- l.Close() })
 			_, err = l.Accept()
 			want(t, "accept while closing", err, net.ErrClosed)
+			// Accept can return before Close has released the address.
+			want(t, "close", <-closed, nil)
 		}
 	})
 }
