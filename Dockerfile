@@ -1,6 +1,6 @@
 # docker build -t runnel --build-arg VERSION="$(git describe --tags --always)" .
 #
-# GO_IMAGE is an image with Go and a shell. Nothing but the Go module proxy is asked for anything.
+# GO_IMAGE is an image with Go, a shell and grep. Nothing but the Go module proxy is asked for anything.
 ARG GO_IMAGE=golang:1.26
 FROM ${GO_IMAGE} AS build
 ARG GOPROXY
@@ -9,7 +9,8 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG VERSION=unknown
-RUN CGO_ENABLED=0 go build -buildvcs=false -trimpath -tags grpcnotrace $(grep ^- cmd/runnel/gcflags.txt) -ldflags "-s -w -funcalign=16 -X main.version=$VERSION" -o /out/runnel ./cmd/runnel && mkdir -p /out/own
+RUN flags=$(grep ^- cmd/runnel/gcflags.txt) && \
+    CGO_ENABLED=0 go build -buildvcs=false -trimpath -tags grpcnotrace $flags -ldflags "-s -w -funcalign=16 -X main.version=$VERSION" -o /out/runnel ./cmd/runnel && mkdir -p /out/own
 
 FROM scratch
 COPY --from=build /out/runnel /runnel
