@@ -127,7 +127,7 @@ func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 	if r.responseBytes > 0 {
 		handle = g.responses.bounded(handle, r.responseBytes)
 	}
-	if r.to == permitted {
+	if r.to == permitted || r.to == permittedOrOperators {
 		if err := g.reachAll(req); err != nil {
 			return nil, wire.Status(err)
 		}
@@ -160,7 +160,7 @@ func (g *gate) identify(ctx context.Context, c *call, r *Rule, method string) er
 	if s := auth.SessionOf(ctx); s != nil {
 		c.operates = s.Operator && !g.cfg.NoLocalOperators && !g.cfg.Guard.Decides()
 	} else {
-		c.operates = r.to != permitted && g.operates(ctx, &c.caller)
+		c.operates = r.admitsOperator(ctx) && g.operates(ctx, &c.caller)
 	}
 	if !c.operates {
 		if !g.cfg.Guard.Decides() {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/grpc/metadata"
+
 	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -18,6 +20,8 @@ const (
 	operators audience = iota // who runs the cluster; see gate.run
 	permitted                 // with a strict guard: who may, as policies say
 	everybody                 // with a strict guard: who has a key
+	// permittedOrOperators is like permitted for a signed call, and also admits an operator's unsigned one.
+	permittedOrOperators
 )
 
 // rule is what a call of a method must be allowed. The zero value is for operators.
@@ -27,6 +31,14 @@ type rule struct {
 	// about is the resource, an ARN. Of a stream of messages it is nil: there each stream
 	// that is named is asked for by the handler.
 	about func(ctx context.Context, g *gate, req any) (string, error)
+}
+
+// admitsOperator reports whether an operator may make the call without having an access key checked.
+func (r *rule) admitsOperator(ctx context.Context) bool {
+	if r.to == permittedOrOperators {
+		return len(metadata.ValueFromIncomingContext(ctx, "authorization")) == 0
+	}
+	return r.to != permitted
 }
 
 // name is what the audit log calls a call.
@@ -83,8 +95,9 @@ var rules = map[string]rule{
 	runnelv1.ClusterService_ChangeCluster_FullMethodName:    {operators, own("ChangeCluster"), theCluster},
 
 	// Not for everybody: that would let a caller on this machine in without reading its key, and the
-	// handler needs the key to leave out what the caller may not list or describe.
-	runnelv1.RegionService_GetRegions_FullMethodName: {permitted, anyKey("GetRegions"), wholeAccount},
+	// handler needs the key to leave out what the caller may not list or describe. Operators may have
+	// no key, and need the cluster's region to name the stream of a cap, a mirror or a restore.
+	runnelv1.RegionService_GetRegions_FullMethodName: {permittedOrOperators, anyKey("GetRegions"), wholeAccount},
 
 	runnelv1.KeyService_CreateKey_FullMethodName:      {operators, own("CreateKey"), theCluster},
 	runnelv1.KeyService_ListKeys_FullMethodName:       {operators, own("ListKeys"), theCluster},

@@ -65,6 +65,43 @@ func TestRegion(t *testing.T) {
 	}
 }
 
+func TestOperatorNeedsNoKeyForARegion(t *testing.T) {
+	t.Parallel()
+	startDev(t, t.TempDir(), "--quotas", "off", "--auth", "strict")
+	const region = "--region=eu-west-1"
+	key := "--key=" + saved(t, "key.json", must(t, "", "key", "create", "--output", "json"))
+	must(t, "", "stream", "create", "orders", region, key)
+	must(t, "one\n", "put", "orders", "--random-key", region, key)
+
+	if out := must(t, "", "cap", "stream", "orders", "--size", "1GiB", region); !strings.Contains(out, "eu-west-1/orders") {
+		t.Errorf("cap stream:\n%s", out)
+	}
+	must(t, "", "mirror", "allow-writes", "orders", region)
+	backup := t.TempDir()
+	must(t, "", "backup", backup)
+	must(t, "", "stream", "restore", "orders", backup, "--as", "restored", region)
+	if out := must(t, "", "tail", "restored", "--no-follow", region, key); out != "one\n" {
+		t.Errorf("the restored stream has %q", out)
+	}
+
+	// A key selects the account, so an invalid one must not be taken for none.
+	unknown := "--key=" + saved(t, "key.json", `{"id": "AKIAEXAMPLE", "secret": "any"}`)
+	wantFailure(t, call(t, "", "cap", "stream", "orders", "--size", "1GiB", region, unknown), cli.ExitFailed, "UnrecognizedClient")
+
+	// Streams and their names still need a key.
+	wantFailure(t, call(t, "", "stream", "list", region), cli.ExitFailed, "not signed")
+	if o := call(t, "", "cap", "stream", "orders", "--size", "1GiB"); o.code != cli.ExitNotFound || strings.Contains(o.err, "exists in") {
+		t.Errorf("a stream in another region: %+v", o)
+	}
+}
+
+func TestRegionNeedsAKeyOrAnOperator(t *testing.T) {
+	t.Parallel()
+	startDev(t, t.TempDir(), "--auth", "strict", "--local-operators", "off")
+	// This command would fail later, and for another reason, if the node disclosed its region.
+	wantFailure(t, call(t, "", "stream", "restore", "orders", t.TempDir(), "--region", "eu-west-1"), cli.ExitFailed, "not signed")
+}
+
 func TestStreamListShowsAllRegions(t *testing.T) {
 	t.Parallel()
 	startDev(t, t.TempDir(), "--quotas", "off")

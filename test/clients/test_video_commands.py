@@ -56,6 +56,13 @@ def test_job_finds_the_aws_port(w):
     assert "No jobs" in finish(begin(w, "job", "list"))
 
 
+@pytest.mark.parametrize("command", ["video", "job"])
+def test_missing_key_is_named(w, command):
+    result = subprocess.run([os.environ["RUNNEL"], command, "list", "--endpoint", w.node.grpc], env={"RUNNEL_CONFIG": os.devnull},
+                            capture_output=True, timeout=120, check=False)
+    assert result.returncode == 1 and b"requires an access key" in result.stderr
+
+
 def test_create_and_delete(w, name):
     video(w, "create", name, code=10)
     assert name in video(w, "list")
@@ -110,6 +117,10 @@ def test_clip_is_whole_or_absent(w, name, tmp_path):
     assert "key frame" in video(w, "clip", name, clip, "--to", "2026-11-26T08:45", code=1)
     video(w, "clip", name, clip, "--to", "2026-11-26T08:45", "--partial")
     assert len(frames(str(clip))) == 90
+    keyless = begin(w, "video", "url", name, "--from", "2026-11-26T08:30", "--to", "2026-11-26T08:45")
+    url, warning = keyless.communicate(timeout=120)
+    assert b"begins without a key frame" in warning
+    assert len(frames(url.decode().strip())) == 30
 
 
 @pytest.mark.parametrize(("rate", "seconds"), [(20, 8), (20, 15), (5, 3)])

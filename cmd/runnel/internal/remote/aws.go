@@ -41,6 +41,7 @@ type AWS struct {
 	address string   // --http
 	urls    []string // the first is in use
 	aws     awsjson.Client
+	keyless bool // the user gave no access key, so calls are signed with a placeholder
 }
 
 // NewAWS is like [New], and adds --http. command begins the notices about retries.
@@ -62,6 +63,9 @@ func (s *AWS) Bind(cmd *cobra.Command, do func(ctx context.Context, args []strin
 		}
 		defer s.aws.HTTP.CloseIdleConnections()
 		err := do(ctx, args)
+		if s.keyless && awsjson.Is(err, "UnrecognizedClient") {
+			return stream.Errorf(stream.CodeAccessDenied, "this cluster requires an access key")
+		}
 		_, classified := errors.AsType[*cli.Failure](err)
 		if !classified && awsjson.Rejected(err) && stream.CodeOf(err) == stream.CodeUnavailable { // the code of all unknown exceptions
 			return errors.New(err.Error())
@@ -96,6 +100,7 @@ func (s *AWS) connect(ctx context.Context, c *client.Client) error {
 	if err == nil && s.Config.CA != "" {
 		transport.TLSClientConfig, err = s.TLS()
 	}
+	s.keyless = key.ID == ""
 	s.Account, s.aws = regions.GetCallerAccount(), awsjson.Client{
 		Region: cmp.Or(s.Region, regions.GetHomeRegion()), HTTP: &http.Client{Transport: transport},
 		Credentials: credentials.NewStaticCredentialsProvider(cmp.Or(key.ID, "runnel"), cmp.Or(key.Secret, "runnel"), key.SessionToken),
