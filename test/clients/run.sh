@@ -83,7 +83,7 @@ run_suite() {
 	python)
 		# These files and tests do not fit the budget of .ci/run.
 		[ -n "${RUNNEL_FULL:-}" ] || long=(
-			--ignore="$here"/test_{alarms,events,lambda_releases}.py
+			--ignore="$here"/test_{alarms,events,lambda_releases,video_recovery}.py
 			--deselect="$here"/{test_docs.py::test_s3,test_examples.py::test_{heart_rates,sensors}}
 			--deselect="$here"/test_job_commands.py::test_aws_cli
 			--deselect="$here"/test_data_pipeline.py::test_{a_restored_pipeline,deactivation,the_aws_cli}
@@ -92,7 +92,7 @@ run_suite() {
 		[ -n "${RUNNEL_FULL:-}" ] || return 0
 		# The ignored files start their own nodes, so a second run would only repeat the first.
 		step "boto3 and the AWS CLI, nodes: 1" pytest "$here" --ignore="$here"/{athena,events,kcl,queues} \
-			--ignore="$here"/test_{alarms,analytics,analytics_cluster,analytics_strict,athena,bucket_settings,buckets,crawlers,data_pipeline,deny,docs,events,examples,execution_roles,functions,job_commands,jobs,lambda,logs,mappings,parameters,quotas,restart,roles,rolling,stack_files,stacks,strict,video_commands,warehouse,workflows}.py
+			--ignore="$here"/test_{alarms,analytics,analytics_cluster,analytics_strict,athena,bucket_settings,buckets,crawlers,data_pipeline,deny,docs,events,examples,execution_roles,functions,job_commands,jobs,lambda,logs,mappings,parameters,quotas,restart,roles,rolling,stack_files,stacks,strict,video_commands,video_recovery,warehouse,workflows}.py
 		;;
 	queues) # These tests start their own nodes.
 		step "queues with boto3" bin/clients/queues/bin/python -m pytest -q -p no:cacheprovider "$here/queues" test/drift

@@ -3,6 +3,7 @@
 package release
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -99,7 +100,7 @@ func (s *session) send(service, route string, header http.Header, body string) (
 		req, err := http.NewRequestWithContext(s.ctx, method, s.node.URL()+path, strings.NewReader(body))
 		check(s.t, err)
 		maps.Copy(req.Header, header)
-		hash := fmt.Sprintf("%x", sha256.Sum256([]byte(body)))
+		hash := cmp.Or(header.Get("X-Amz-Content-Sha256"), fmt.Sprintf("%x", sha256.Sum256([]byte(body))))
 		if service == "s3" {
 			req.Header.Set("X-Amz-Content-Sha256", hash)
 		}

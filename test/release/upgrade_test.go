@@ -66,6 +66,9 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	if !r.hasServices() {
 		u.checkSQLAwaitsFinalize(0, 2)
 	}
+	if r.format < videoFormat {
+		u.checkVideoAwaitsFinalize(0)
+	}
 	u.replace(2, current)
 	u.store("current", 2, 0)
 
@@ -98,6 +101,7 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	u.store("finalized", 1, 2)
 	records.putWide(u.connect(1))
 	u.putEveryForm(records)
+	u.recordVideo()
 	if !r.hasServices() {
 		u.checkSQLRuns(1)
 	}
@@ -123,6 +127,7 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	check(t, u.load.checker.Check().Err())
 	t.Logf("puts: %+v", u.load.checker.Counts())
 	u.checkDatasets(2)
+	u.checkVideo(2)
 	records.checkAllRecords(u.connect(2))
 	u.checkReleasedClient(records)
 	for _, data := range flushed {
