@@ -2,7 +2,6 @@ package grpcapi
 
 import (
 	"context"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/tap"
 
+	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -20,24 +20,13 @@ const (
 	arrivalGrace = time.Second
 	// arrivalPatience is how long it may be on its way if it has a place among the slow ones.
 	arrivalPatience = 30 * time.Second
-	// maxSlow is how many of these places there are: each may hold maxReceive bytes.
-	maxSlow       = 16
-	maxSlowOfConn = 4
-	maxSlowOfHost = 8
 )
 
 // arrivals bounds the unary calls that are half received. Most messages come with their
 // headers; the others hold up to maxReceive bytes each, for as long as their senders like.
-type arrivals struct {
-	mu     sync.Mutex
-	all    int                // places that are taken
-	ofConn map[*peer.Peer]int // the same, by connection: its calls share one Peer
-	ofHost map[string]int     // the same, by address
-}
+type arrivals struct{ slowCalls *flow.SlowCalls }
 
-func newArrivals() *arrivals {
-	return &arrivals{ofConn: map[*peer.Peer]int{}, ofHost: map[string]int{}}
-}
+func newArrivals() *arrivals { return &arrivals{flow.NewSlowCalls()} }
 
 // arrival is the context of a unary call, made before its message is there.
 type arrival struct {
@@ -98,39 +87,13 @@ func (as *arrivals) slow(a *arrival) {
 
 func (as *arrivals) enter(a *arrival) bool {
 	conn, _ := peer.FromContext(a.Context)
-	host := hostOf(conn)
-	as.mu.Lock()
-	defer as.mu.Unlock()
-	if as.all == maxSlow || as.ofConn[conn] == maxSlowOfConn || as.ofHost[host] == maxSlowOfHost {
+	leave, ok := as.slowCalls.Enter(conn)
+	if !ok {
 		return false
 	}
-	as.all++
-	as.ofConn[conn]++
-	as.ofHost[host]++
-	a.leave = sync.OnceFunc(func() {
-		as.mu.Lock()
-		defer as.mu.Unlock()
-		as.all--
-		if as.ofConn[conn]--; as.ofConn[conn] == 0 {
-			delete(as.ofConn, conn)
-		}
-		if as.ofHost[host]--; as.ofHost[host] == 0 {
-			delete(as.ofHost, host)
-		}
-	})
+	a.leave = leave
 	context.AfterFunc(a.Context, a.leave) // the call may end without its message
 	return true
-}
-
-func hostOf(conn *peer.Peer) string {
-	if conn == nil || conn.Addr == nil {
-		return ""
-	}
-	host, _, err := net.SplitHostPort(conn.Addr.String())
-	if err != nil {
-		return conn.Addr.String()
-	}
-	return host
 }
 
 // arrived tells that the message is there.

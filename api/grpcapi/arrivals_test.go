@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/auth"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -84,9 +85,9 @@ func TestFewMessagesMayBeSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dial := guarded(t, auth.Form)
 		var calls []chan error
-		for range 2 * maxSlow / maxSlowOfConn {
+		for range 2 * flow.MaxSlow / flow.MaxSlowOfConn {
 			conn := dial()
-			for range 2 * maxSlowOfConn {
+			for range 2 * flow.MaxSlowOfConn {
 				calls = append(calls, withhold(t, conn))
 			}
 		}
@@ -109,7 +110,7 @@ func TestFewMessagesMayBeSlow(t *testing.T) {
 		for _, step := range []struct {
 			after time.Duration
 			left  int
-		}{{0, all}, {arrivalGrace, maxSlowOfHost}, {arrivalPatience - arrivalGrace, 0}} {
+		}{{0, all}, {arrivalGrace, flow.MaxSlowOfHost}, {arrivalPatience - arrivalGrace, 0}} {
 			time.Sleep(step.after)
 			if got := left(); got != step.left {
 				t.Errorf("%d calls wait for their messages, want %d", got, step.left)
@@ -129,20 +130,20 @@ func TestPlacesAreGivenBack(t *testing.T) {
 		for range 3 {
 			ctx, end := context.WithCancel(caller("10.0.0.1", nil))
 			var calls []*arrival
-			for range maxSlowOfConn + 1 {
+			for range flow.MaxSlowOfConn + 1 {
 				calls = append(calls, as.await(ctx, call{}))
 			}
 			time.Sleep(arrivalGrace)
 			synctest.Wait()
-			if as.all != maxSlowOfConn {
-				t.Errorf("%d places are taken", as.all)
+			if taken, _ := as.slowCalls.Counts(); taken != flow.MaxSlowOfConn {
+				t.Errorf("%d places are taken", taken)
 			}
 			calls[0].arrived()
 			calls[1].arrived()
 			end()
 			synctest.Wait()
-			if as.all != 0 || len(as.ofConn) != 0 {
-				t.Errorf("%d places are taken, by %d connections", as.all, len(as.ofConn))
+			if taken, conns := as.slowCalls.Counts(); taken != 0 || conns != 0 {
+				t.Errorf("%d places are taken, by %d connections", taken, conns)
 			}
 		}
 	})
