@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
@@ -20,15 +19,23 @@ import (
 // acknowledged and with which numbers, which were sent and perhaps stored, and
 // what readers have seen. After every power cut a node is held against it.
 type ledger struct {
-	mu     sync.Mutex
+	mu     channelMutex
 	acked  map[string]stream.Sequence // by payload; survives every cut from here on
 	sent   map[string]bool            // handed to the node; may be stored or not
 	seen   map[stream.Sequence]string // what a reader got at each number
 	worker map[string]int             // the last number that each worker sent
 }
 
+// channelMutex is a mutex whose waiters let simulated time advance, which those of a sync.Mutex
+// do not. check holds the ledger's lock during reads, and a read may have to wait for an election.
+type channelMutex chan struct{}
+
+func (m channelMutex) Lock()   { m <- struct{}{} }
+func (m channelMutex) Unlock() { <-m }
+
 func newLedger() *ledger {
 	return &ledger{
+		mu:    make(channelMutex, 1),
 		acked: map[string]stream.Sequence{}, sent: map[string]bool{},
 		seen: map[stream.Sequence]string{}, worker: map[string]int{},
 	}
