@@ -5,6 +5,7 @@ package growth
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"maps"
 	"math/bits"
 	"regexp"
@@ -124,18 +125,23 @@ func settle(b *testing.B, nodes processes.Cluster, l *load, began time.Time) per
 }
 
 // shardLeaders returns the address of each shard's leader, by the shard's index, as the leaders report it.
+// A node's metrics follow its copy of the metadata, which learns of a new stream or a move shortly after the metadata leader.
 func shardLeaders(b *testing.B, nodes processes.Cluster, shards []client.ShardInfo) map[uint32]string {
 	leaders := map[uint32]string{}
-	for _, n := range nodes {
-		for _, match := range ledShard.FindAllStringSubmatch(adminPage(b, n, "/metrics"), -1) {
-			index, err := stream.ParseShardName(match[1])
-			check(b, err)
-			leaders[index] = n.GRPC
+	testenv.Within(b, 2*time.Second, "every shard has a leader", func() error {
+		clear(leaders)
+		for _, n := range nodes {
+			for _, match := range ledShard.FindAllStringSubmatch(adminPage(b, n, "/metrics"), -1) {
+				index, err := stream.ParseShardName(match[1])
+				check(b, err)
+				leaders[index] = n.GRPC
+			}
 		}
-	}
-	if len(leaders) != len(shards) {
-		b.Fatalf("%d of %d shards have a leader", len(leaders), len(shards))
-	}
+		if len(leaders) != len(shards) {
+			return fmt.Errorf("%d of %d shards have a leader", len(leaders), len(shards))
+		}
+		return nil
+	})
 	return leaders
 }
 
