@@ -214,6 +214,30 @@ func TestVideoErrorAcknowledgements(t *testing.T) {
 	})
 }
 
+func TestVideoMetrics(t *testing.T) {
+	overEachHTTP(t, func(t *testing.T, n *videoNode) {
+		u := n.camera("door")
+		u.send([]byte("not Matroska at all"))
+		u.expect("ERROR 4006", "end")
+		var listed struct {
+			Fragments [1]struct{ FragmentSizeInBytes int }
+		}
+		if err := json.NewDecoder(n.open(n.call("/listFragments", `{"StreamName": "door"}`), 200)).Decode(&listed); err != nil {
+			t.Fatal(err)
+		}
+		media, err := io.ReadAll(n.getMedia("door", 200))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for name, want := range map[string]int{
+			"received_fragments": 1, "received_bytes": listed.Fragments[0].FragmentSizeInBytes,
+			"sent_bytes": len(media), "upload_errors": 1, "skipped_fragments": 0,
+		} {
+			n.expect(n.request("GET", n.admin+"/metrics", ""), 200, fmt.Sprintf("runnel_video_%s_total %d\n", name, want))
+		}
+	})
+}
+
 func TestVideoTransfersOutlastServerTimeouts(t *testing.T) {
 	overEachHTTP(t, func(t *testing.T, n *videoNode) {
 		u, in := n.camera("door"), matroska.NewReader(n.getMedia("door", 200))
