@@ -116,6 +116,7 @@ def test_keys_and_aliases(node):
     kms.cancel_key_deletion(KeyId=second)
     assert kms.describe_key(KeyId=alias)["KeyMetadata"]["Enabled"]
     ring = kms.describe_key(KeyId="alias/aws/kinesis")["KeyMetadata"]["Arn"]
+    assert {"alias/aws/kinesis", "alias/aws/kinesisvideo"} <= set(pages(kms, "list_aliases", "Aliases[].AliasName", KeyId=ring))
     for call, key in (kms.disable_key, first), (kms.disable_key, ring), (kms.schedule_key_deletion, ring):
         with refused("UnsupportedOperationException"):
             call(KeyId=key)

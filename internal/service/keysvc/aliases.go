@@ -15,7 +15,7 @@ import (
 )
 
 // managedServices have their alias/aws/NAME listed, because tools look these aliases up with ListAliases.
-var managedServices = []string{"dynamodb", "kinesis", "lambda", "s3", "ssm"}
+var managedServices = []string{"dynamodb", "kinesis", "kinesisvideo", "lambda", "s3", "ssm"}
 
 func aliasName(r *awsapi.Request) (string, error) {
 	name := r.Text("AliasName")
