@@ -12,7 +12,7 @@ source .ci/env
 all=(
 	streams kinesalite parquet replay replay_cold replay_large replay_tiered latency growth idle failover
 	key_value tables buckets sql sql_latency sql_scaling queries trino sensors partitions queues functions jobs video mirrors
-	stacks start client console repair generator codecs drills
+	million_partitions stacks start client console repair generator codecs drills
 )
 
 streams() { peers -quick -length 4s; }
@@ -64,6 +64,7 @@ queries() {
 trino() { make -o build bench-trino; }
 sensors() { RUNNEL=$RUNNEL_BINARY PATH=$(dirname "$RUNNEL_PYTHON"):$PATH .ci/isolated examples/sensors/benchmark; }
 partitions() { benchmark integration FindDay ./service/querysvc/internal/executor; }
+million_partitions() { .ci/isolated "$RUNNEL_PYTHON" test/real/bench_partitions.py; }
 
 queues() {
 	peers -only queue-10,queue-100,queue-latency -rounds 3 -warm 1s -length 3s
