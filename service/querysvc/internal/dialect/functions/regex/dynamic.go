@@ -17,17 +17,21 @@ const (
 	commonPattern    = `^(?:\(\?[is]+\))?(?:` + commonItem + `|\((?:\?:)?|[|^$]|\\[bAz])*$`
 )
 
-// buildDynamic builds a call whose pattern is not a constant.
+// classIntersection finds an exception to commonPattern: within a class, only Trino reads && as an operator.
+const classIntersection = `\[(?s:.*)&&`
+
+// buildDynamic builds a call whose pattern is not a constant. That pattern can contain line breaks,
+// so a dot in an expression that inspects it must match them.
 func buildDynamic(b *emit.Builder) string {
 	const (
 		// A repeated group is safe if it ends with a character that it needs, and has no alternatives.
-		emptyLoop = ` OR regexp_matches($2, '(?:[*?}()^$]|\\[bAz]|\|.*)\)[*+{]')`
+		emptyLoop = ` OR regexp_matches($2, '(?s)(?:[*?}()^$]|\\[bAz]|\|.*)\)[*+{]')`
 		// Only a pattern without these matches the empty string wherever it is tried.
 		assertions = `regexp_matches($2, '(?:^|[^\[])\^|\$|\\[bAz]')`
 		emptyMatch = " OR list_contains(regexp_extract_all($1, $2), '')"
 	)
 	doubt := `contains($2, '$') AND suffix($1, chr(10)) OR contains($1, chr(11)) ` +
-		`OR regexp_matches($2, '\[.*&&|^\(\?s*i.*(?:\[.*\\[DSW]|\\[px])|\{.*\)\{') ` +
+		`OR regexp_matches($2, '(?s)` + classIntersection + `|^\(\?s*i.*(?:\[.*\\[DSW]|\\[px])|\{.*\)\{') ` +
 		`OR strlen($1 || $2) <> length($1 || $2) AND regexp_matches($2, '\\[bp]|^\(\?s*i|[?}|]\)*(?:\$|\\z)')`
 	groups := b.Template(`length(regexp_replace($2, '\\.|\[(?:\\.|[^\]])*\]|\(\?|[^(]', '', 'g'))`)
 	all := b.Template("regexp_extract_all($1, $2)")

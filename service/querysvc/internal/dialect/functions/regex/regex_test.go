@@ -20,12 +20,14 @@ func constant(s string) library.Value {
 func FuzzPattern(f *testing.F) {
 	for _, seed := range []string{
 		`(a|b)+\d{1,2}$`, `(?i)[^a-c\s]x*?`, `(?<=a)(?<n>b)(?!cd)`, `\b[\w-.&&[^[:alpha:]]]\Q(\E`, `(?mx)^ a #b`, `[a-`, `\P{Lu}\u00e9(`,
+		"[1\n&&l]",
 	} {
 		f.Add(seed, "ab12 X$1")
 	}
 	l := library.New()
 	Register(l)
 	common, plainText := regexp.MustCompile(commonPattern), regexp.MustCompile(`^[ -~]*$`)
+	intersection := regexp.MustCompile(classIntersection)
 	f.Fuzz(func(t *testing.T, text, subject string) {
 		env := &library.Env{Library: l}
 		_, err := env.Call("regexp_replace", constant(subject), constant(text), constant(subject))
@@ -47,7 +49,8 @@ func FuzzPattern(f *testing.F) {
 			t.Fatalf("%s has %d groups, want %d", translated, translated.NumSubexp(), len(p.groups)-1)
 		}
 		original, err := regexp.Compile(text)
-		if err != nil || !common.MatchString(text) || !plainText.MatchString(subject) || strings.HasPrefix(text, "(?") && strings.Contains(text, `\W`) {
+		if err != nil || !common.MatchString(text) || intersection.MatchString(text) || !plainText.MatchString(subject) ||
+			strings.HasPrefix(text, "(?") && strings.Contains(text, `\W`) {
 			return
 		}
 		if got, want := translated.FindStringSubmatchIndex(subject), original.FindStringSubmatchIndex(subject); !slices.Equal(got, want) {
