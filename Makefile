@@ -20,7 +20,7 @@ SIM_TIER_WORLDS ?= 20
 SIM_QUEUE_WORLDS ?= 100
 SIM_CLIENT_WORLDS ?= 100
 SIM_MIRROR_WORLDS ?= 40
-SIM_PACKAGE    ?= broker kv service/queuesvc/internal/simulation test/clientsim internal/service/mirrorsvc/internal/nodetest
+SIM_PACKAGE    ?= broker kv service/queuesvc/internal/simulation test/clientsim service/mirrorsvc/internal/nodetest
 SIM_TIMEOUT    ?= 60m
 
 FUSE_CUTS  ?= 100
@@ -258,10 +258,10 @@ tools: ## developer tools, at the versions of tools/go.mod
 generate: export RUNNEL_PYTHON ?= $(wildcard $(or $(RUNNEL_CI_TOOLS),/tmp/runnel-ci)/python/bin/python)
 generate: tools ## code from proto/, input shapes from AWS's models, and the CLI and API references
 	PATH="$(TOOLS):$$PATH" buf generate
-	$(if $(RUNNEL_PYTHON),$(GO) generate -run shapegen ./api/... ./service/... ./internal/service/...,@echo "input shapes skipped: run make ci once, or set RUNNEL_PYTHON")
-	$(GO) generate ./internal/service/batchsvc/internal/launch
+	$(if $(RUNNEL_PYTHON),$(GO) generate -run shapegen ./api/... ./service/...,@echo "input shapes skipped: run make ci once, or set RUNNEL_PYTHON")
+	$(GO) generate ./service/batchsvc/internal/launch
 	UPDATE_GOLDEN=1 $(GO) test -count=1 -run '^Test(Reference|Documents?)$$' ./cmd/runnel \
-		$$(git grep -lE '^func TestDocuments?\(' api service internal/service | xargs -n1 dirname | sed 's,^,./,')
+		$$(git grep -lE '^func TestDocuments?\(' api service | xargs -n1 dirname | sed 's,^,./,')
 
 lint: tools ## formatting, go vet, staticcheck, buf; that generated code and go.mod are current
 	GOBIN=$(TOOLS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2

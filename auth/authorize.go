@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/auth/deny"
 	"github.com/runnel-io/runnel/auth/policy"
-	"github.com/runnel-io/runnel/internal/domain/deny"
 	"github.com/runnel-io/runnel/stream"
 )
 

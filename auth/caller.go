@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"path"
 
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/auth/policy"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/runnel-io/runnel/auth/deny"
 	"github.com/runnel-io/runnel/auth/policy"
-	"github.com/runnel-io/runnel/internal/domain/deny"
 )
 
 // queueStreams is implemented by Keys that know queues.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/auth/deny"
 	"github.com/runnel-io/runnel/stream"
 )
 

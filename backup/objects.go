@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/damage"
-	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/core/damage"
+	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/internal/lib/sorting"
 )

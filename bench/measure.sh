@@ -77,8 +77,8 @@ video() { make -o build bench-video; }
 mirrors() { make -o build bench-mirror; }
 
 stacks() {
-	benchmark "" '^BenchmarkCreate$' ./internal/service/stacksvc -benchtime 3x
-	benchmark "" SessionPuts ./internal/service/iamsvc
+	benchmark "" '^BenchmarkCreate$' ./service/stacksvc -benchtime 3x
+	benchmark "" SessionPuts ./service/iamsvc
 }
 
 start() { beside_release '^BenchmarkStart' -benchtime 9x; }
@@ -86,7 +86,7 @@ client() { beside_release ClientRates -rates.rounds 11 -rates.duration 2s; }
 console() { make -o build bench-console; }
 repair() { benchmark faults Repair ./test/faults -benchtime 1x; }
 generator() { benchmark "" Generator ./cmd/runnel/internal/workload -benchtime 1x; }
-codecs() { benchmark "" Events ./internal/domain/tier; }
+codecs() { benchmark "" Events ./internal/core/tier; }
 drills() { deploy/drills.sh bin/runnel; }
 
 # benchmark TAG PATTERN PACKAGE [FLAG...] runs Go benchmarks.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/keyname"
+	"github.com/runnel-io/runnel/internal/core/keyname"
 	"github.com/runnel-io/runnel/stream"
 )
 

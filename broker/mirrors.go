@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"github.com/runnel-io/runnel/internal/domain/mirror"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 )
 
 // Mirrors returns the part of the broker that keeps copies of other clusters' streams.

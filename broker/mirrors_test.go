@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/mirror"
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )

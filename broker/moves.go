@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/stream"
 )
 

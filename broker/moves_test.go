@@ -16,7 +16,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/handover"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"

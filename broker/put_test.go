@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/caps"
+	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/coalesce"
-	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/raftlog"

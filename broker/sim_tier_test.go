@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
-	"github.com/runnel-io/runnel/internal/domain/tier"
-	"github.com/runnel-io/runnel/internal/domain/tier/tiertest"
+	"github.com/runnel-io/runnel/internal/core/tier"
+	"github.com/runnel-io/runnel/internal/core/tier/tiertest"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/internal/testkit/seeded"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"

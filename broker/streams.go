@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/broker/internal/control"
-	"github.com/runnel-io/runnel/internal/domain/logstore"
+	"github.com/runnel-io/runnel/internal/core/logstore"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/compression"
+	"github.com/runnel-io/runnel/internal/core/compression"
 )
 
 var repetitiveRecord = strings.Repeat("event ", 100)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/tier/tiertest"
+	"github.com/runnel-io/runnel/internal/core/tier/tiertest"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/tier"
-	"github.com/runnel-io/runnel/internal/domain/tier/tiertest"
+	"github.com/runnel-io/runnel/internal/core/tier"
+	"github.com/runnel-io/runnel/internal/core/tier/tiertest"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
-	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 )

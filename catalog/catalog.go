@@ -20,8 +20,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/catalog/internal/partrows"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -3,7 +3,7 @@ package catalog
 import (
 	"context"
 
-	"github.com/runnel-io/runnel/internal/domain/tags"
+	"github.com/runnel-io/runnel/internal/aws/tags"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/leaderwait"
+	"github.com/runnel-io/runnel/internal/host/leaderwait"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )

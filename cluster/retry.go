@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/leaderwait"
+	"github.com/runnel-io/runnel/internal/host/leaderwait"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/leaderwait"
+	"github.com/runnel-io/runnel/internal/host/leaderwait"
 )
 
 // waited returns how long a Retry keeps trying.

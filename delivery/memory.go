@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 )
 
 // pool is memory for records that all workers share.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 )
 
 func startPlanned(t *testing.T, c Source, to *shelf, plan *memory.Plan, s Stream) {

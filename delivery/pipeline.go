@@ -12,7 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/domain/groupmember"
+	"github.com/runnel-io/runnel/internal/host/groupmember"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 )
 
 // seat is the place of a batch that is being sent in a lane, with its memory. One that takes

@@ -1,7 +1,7 @@
 package kv
 
 import (
-	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/kv/internal/eventform"
 	"github.com/runnel-io/runnel/stream"
 )

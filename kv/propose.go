@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/runnel-io/runnel/cluster/kind"
-	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"

@@ -10,8 +10,8 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/envelope"
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/aws/envelope"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/kv/internal/mover"
 	"github.com/runnel-io/runnel/kv/internal/schedule"
 	"github.com/runnel-io/runnel/raftlog"

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/domain/awsjson"
+	"github.com/runnel-io/runnel/internal/aws/awsjson"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 

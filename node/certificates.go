@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/cert"
+	"github.com/runnel-io/runnel/internal/host/cert"
 )
 
 // remindEvery is how often the log says that a certificate expires soon.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
-	"github.com/runnel-io/runnel/internal/domain/cert"
-	"github.com/runnel-io/runnel/internal/domain/peer"
+	"github.com/runnel-io/runnel/internal/host/cert"
+	"github.com/runnel-io/runnel/internal/host/peer"
 	"github.com/runnel-io/runnel/node/observe"
 )
 

@@ -7,8 +7,6 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/service/fanout"
-	"github.com/runnel-io/runnel/internal/service/formatgate"
 	"github.com/runnel-io/runnel/node/internal/access"
 	"github.com/runnel-io/runnel/node/internal/balanceapi"
 	"github.com/runnel-io/runnel/node/internal/capsapi"
@@ -27,7 +25,7 @@ type core struct{ n *Node }
 func (c core) Register(r *service.Registry) error {
 	n, home := c.n, c.n.home()
 	exported := observe.NewCloudWatch(r.Metrics(), n.broker.ShardStats, c.exists, time.Now)
-	admitPolicy := formatgate.Policies(n.broker.Cluster())
+	admitPolicy := service.PolicyGate(n.broker.Cluster())
 	r.AWS(kinesis.Service(n.broker, kinesis.Config{
 		Memory: n.memory,
 		Observe: func(u kinesis.Usage) {
@@ -56,7 +54,7 @@ func (c core) Register(r *service.Registry) error {
 	compressionapi.Register(r, n.broker, home)
 	repairapi.Register(r, n.broker, home)
 	streamrestoreapi.Register(r, n.broker)
-	fanout.ServeMetadata(n.broker)
+	service.ServeMetadata(n.broker)
 	grpcapi.RegisterKeys(s, access.KeyStore{Broker: n.broker}, grpcapi.KeysConfig{Home: home, AdmitPolicy: admitPolicy})
 	n.registerDisks()
 	doctorapi.Register(r, n.serviceEnv, c.vitals)

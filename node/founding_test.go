@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/cert"
-	"github.com/runnel-io/runnel/internal/domain/peer"
+	"github.com/runnel-io/runnel/internal/host/cert"
+	"github.com/runnel-io/runnel/internal/host/peer"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/storage"

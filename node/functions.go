@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/runnel-io/runnel/internal/domain/sandbox"
+	"github.com/runnel-io/runnel/internal/exec/sandbox"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/functionsvc"

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"github.com/runnel-io/runnel/delivery"
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/node/internal/admission"
 )
 

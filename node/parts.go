@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cluster/kind"
-	"github.com/runnel-io/runnel/internal/domain/parts"
+	"github.com/runnel-io/runnel/internal/core/parts"
 	"github.com/runnel-io/runnel/node/internal/assembly"
 	nodev1 "github.com/runnel-io/runnel/proto/node/v1"
 	"github.com/runnel-io/runnel/storage"

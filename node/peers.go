@@ -12,7 +12,7 @@ import (
 	"github.com/runnel-io/runnel/api/nodeapi"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/peer"
+	"github.com/runnel-io/runnel/internal/host/peer"
 	nodev1 "github.com/runnel-io/runnel/proto/node/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/raftlog"

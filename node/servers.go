@@ -17,7 +17,7 @@ import (
 	"github.com/runnel-io/runnel/api/console/assets"
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/lib/origin"
 	"github.com/runnel-io/runnel/node/internal/access"
 	"github.com/runnel-io/runnel/node/internal/admission"

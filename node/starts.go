@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"github.com/runnel-io/runnel/internal/domain/peer"
+	"github.com/runnel-io/runnel/internal/host/peer"
 	nodev1 "github.com/runnel-io/runnel/proto/node/v1"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"

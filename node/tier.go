@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/domain/memory"
-	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/core/tier"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/node/internal/tiercheck"
 	"github.com/runnel-io/runnel/objectstore"
 	"github.com/runnel-io/runnel/storage"

@@ -13,11 +13,11 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/domain/principal"
-	"github.com/runnel-io/runnel/internal/service/awscall"
+	"github.com/runnel-io/runnel/internal/aws/principal"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/awscall"
 	"github.com/runnel-io/runnel/stream"
 )
 

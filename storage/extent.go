@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/core/damage"
 	"github.com/runnel-io/runnel/storage/internal/values"
 	"github.com/runnel-io/runnel/storage/key"
 )

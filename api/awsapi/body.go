@@ -12,7 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi/internal/stall"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 )
 
 const (

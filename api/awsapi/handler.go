@@ -15,8 +15,8 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/json11"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/domain/memory"
-	"github.com/runnel-io/runnel/internal/domain/tracing"
+	"github.com/runnel-io/runnel/internal/host/memory"
+	"github.com/runnel-io/runnel/internal/host/tracing"
 	"github.com/runnel-io/runnel/internal/lib/origin"
 )
 

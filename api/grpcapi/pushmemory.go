@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 

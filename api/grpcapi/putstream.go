@@ -14,7 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi/internal/expand"
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/domain/leaderwait"
+	"github.com/runnel-io/runnel/internal/host/leaderwait"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"

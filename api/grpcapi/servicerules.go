@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/runnel-io/runnel/internal/domain/tracing"
+	"github.com/runnel-io/runnel/internal/host/tracing"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/domain/tracing"
+	"github.com/runnel-io/runnel/internal/host/tracing"
 	nodev1 "github.com/runnel-io/runnel/proto/node/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"

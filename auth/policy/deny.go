@@ -1,6 +1,6 @@
 package policy
 
-import "github.com/runnel-io/runnel/internal/domain/deny"
+import "github.com/runnel-io/runnel/auth/deny"
 
 // Denies reports whether a Deny statement of p, which may be nil, applies to r. If r.Resource has
 // placeholders, which are bytes that UTF-8 never uses, it is enough that the statement applies to one

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/auth/deny"
 )
 
 // words returns all texts of up to n pieces.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/backup"
-	"github.com/runnel-io/runnel/internal/domain/caps"
+	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )

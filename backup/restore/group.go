@@ -10,7 +10,7 @@ import (
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster/kind"
-	"github.com/runnel-io/runnel/internal/domain/floordoc"
+	"github.com/runnel-io/runnel/internal/core/floordoc"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/inspect"
 	"github.com/runnel-io/runnel/raftlog"

@@ -11,7 +11,7 @@ import (
 	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node/recovery"

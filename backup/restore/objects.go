@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/runnel-io/runnel/backup"
-	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/backup"
-	"github.com/runnel-io/runnel/internal/domain/caps"
-	"github.com/runnel-io/runnel/internal/domain/parts"
+	"github.com/runnel-io/runnel/internal/core/caps"
+	"github.com/runnel-io/runnel/internal/core/parts"
 	"github.com/runnel-io/runnel/node"
 )
 

@@ -25,8 +25,8 @@ import (
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/domain/parts"
-	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/core/parts"
+	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/inspect"
 	"github.com/runnel-io/runnel/storage"

@@ -2,7 +2,7 @@ package coalesce
 
 import (
 	"github.com/runnel-io/runnel/broker/internal/shardstate"
-	"github.com/runnel-io/runnel/internal/domain/precompressed"
+	"github.com/runnel-io/runnel/internal/core/precompressed"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/internal/domain/precompressed"
+	"github.com/runnel-io/runnel/internal/core/precompressed"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -2,7 +2,7 @@ package coalesce
 
 import (
 	"github.com/runnel-io/runnel/broker/internal/shardstate"
-	"github.com/runnel-io/runnel/internal/domain/mirror"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/broker/metadata/internal/groupsets"
-	"github.com/runnel-io/runnel/internal/domain/mirror"
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/stream"
 )
 

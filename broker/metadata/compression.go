@@ -1,7 +1,7 @@
 package metadata
 
 import (
-	"github.com/runnel-io/runnel/internal/domain/compression"
+	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/stream"
 )
 

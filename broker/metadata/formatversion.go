@@ -3,7 +3,7 @@ package metadata
 import (
 	"fmt"
 
-	"github.com/runnel-io/runnel/internal/domain/compression"
+	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/stream"
 )
 

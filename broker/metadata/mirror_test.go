@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/domain/mirror"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 )
 
 func TestMirrorFieldsAreAppendedToRows(t *testing.T) {

@@ -3,7 +3,7 @@ package metadata
 import (
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/stream"
 )
 

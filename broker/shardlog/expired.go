@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/stream"
 )
 

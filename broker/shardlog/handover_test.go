@@ -9,7 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/dedup"
 	"github.com/runnel-io/runnel/broker/internal/handover"
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/broker/internal/shardstate"
-	"github.com/runnel-io/runnel/internal/domain/mirror"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 

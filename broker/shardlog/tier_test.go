@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
-	"github.com/runnel-io/runnel/internal/domain/tier"
-	"github.com/runnel-io/runnel/internal/domain/tier/tiertest"
+	"github.com/runnel-io/runnel/internal/core/tier"
+	"github.com/runnel-io/runnel/internal/core/tier/tiertest"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/raftlog"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/avro"
 
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 )
 
 type avroSchema struct {

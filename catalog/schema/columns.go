@@ -7,7 +7,7 @@ import (
 
 	"github.com/valyala/fastjson"
 
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 )
 
 // columns finds the columns that a JSON Schema describes, in their order there.

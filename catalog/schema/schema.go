@@ -6,7 +6,7 @@ package schema
 import (
 	"fmt"
 
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 )
 
 // Format is what the records are, in the words of the Glue Schema Registry.

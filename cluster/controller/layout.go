@@ -8,8 +8,8 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/placement"
+	"github.com/runnel-io/runnel/broker/placement/layout"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/layout"
 	"github.com/runnel-io/runnel/raftlog"
 )
 

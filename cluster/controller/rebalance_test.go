@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/placement"
-	"github.com/runnel-io/runnel/internal/domain/layout"
+	"github.com/runnel-io/runnel/broker/placement/layout"
 )
 
 // even returns the layout once the controller has nothing left to do for the groups of shards.

@@ -29,7 +29,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/tablecmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/top"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/videocmd"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 )
 
 func newRoot(std cli.Stdio) *cobra.Command {

@@ -14,9 +14,9 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/internal/domain/recordgen"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 	"github.com/runnel-io/runnel/internal/lib/ordered"
+	"github.com/runnel-io/runnel/internal/recordgen"
 )
 
 func eventConverter() *Converter {

@@ -3,7 +3,7 @@ package convert
 import (
 	"github.com/runnel-io/runnel/delivery/convert/orc"
 	"github.com/runnel-io/runnel/delivery/convert/parquet"
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/convert/parquet"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/objects"
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 	"github.com/runnel-io/runnel/stream"
 )
 

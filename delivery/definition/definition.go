@@ -18,8 +18,8 @@ import (
 	"github.com/runnel-io/runnel/delivery/objectname"
 	"github.com/runnel-io/runnel/delivery/pack"
 	"github.com/runnel-io/runnel/delivery/processing"
-	"github.com/runnel-io/runnel/internal/domain/mirror"
-	"github.com/runnel-io/runnel/internal/domain/principal"
+	"github.com/runnel-io/runnel/internal/aws/principal"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 

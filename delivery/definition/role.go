@@ -3,7 +3,7 @@ package definition
 import (
 	"cmp"
 
-	"github.com/runnel-io/runnel/internal/domain/principal"
+	"github.com/runnel-io/runnel/internal/aws/principal"
 )
 
 // identity returns the role and the logging options of the destination itself.

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/tags"
+	"github.com/runnel-io/runnel/internal/aws/tags"
 )
 
 var tagPattern = regexp.MustCompile(`^[\p{L}\p{Z}\p{N}_.:/=+\-@%]*$`)

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
-	"github.com/runnel-io/runnel/internal/domain/logsink"
-	"github.com/runnel-io/runnel/internal/domain/procpool"
+	"github.com/runnel-io/runnel/internal/aws/logsink"
+	"github.com/runnel-io/runnel/internal/exec/procpool"
 )
 
 // Directory has functions: NAME.wasm, a program NAME, or a directory NAME with a program

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/auth/deny"
 )
 
 // patternTime fills every numeric field of a time to its greatest width.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/auth/deny"
 )
 
 // Access checks rely on a pattern covering the names of every time and partition key.

@@ -12,8 +12,8 @@ import (
 
 	serial "github.com/klauspost/compress/gzip"
 
-	"github.com/runnel-io/runnel/internal/domain/recordgen"
 	"github.com/runnel-io/runnel/internal/lib/ordered"
+	"github.com/runnel-io/runnel/internal/recordgen"
 )
 
 func eventLines(size int) (text []byte) {

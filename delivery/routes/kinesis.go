@@ -9,7 +9,7 @@ import (
 	"github.com/runnel-io/runnel/delivery"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/internal/kinesisput"
-	"github.com/runnel-io/runnel/internal/domain/awsjson"
+	"github.com/runnel-io/runnel/internal/aws/awsjson"
 )
 
 // kinesis returns the destination for a stream behind a Kinesis URL. The node's own credentials go only to AWS.

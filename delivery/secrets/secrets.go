@@ -12,7 +12,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 

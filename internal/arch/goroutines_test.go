@@ -14,7 +14,7 @@ import (
 // A panic on an unsupervised goroutine ends the node, and with it the streams.
 func TestServicesSuperviseTheirGoroutines(t *testing.T) {
 	for _, p := range packages(t) {
-		if !under(p.rel(), "service", "internal/service", "delivery", "catalog", "internal/domain/procpool", "internal/domain/groupmember") || p.rel() == "service" || p.rel() == "delivery/deliverytest" {
+		if !under(p.rel(), "service", "delivery", "catalog", "internal/exec/procpool", "internal/host/groupmember") || p.rel() == "service" || p.rel() == "delivery/deliverytest" {
 			continue
 		}
 		for _, name := range p.GoFiles {

@@ -10,71 +10,59 @@ import (
 // docs/architecture.md draws the same list.
 var layers = [][]string{
 	{"cmd", "deploy", "examples", "test"},
-	{"backup", "bench", "client/clienttest"},
+	{"backup", "bench"},
 	{"node"},
 	{"service"},
 	{"api", "objectstore"},
 	{"delivery"},
-	{"catalog", "internal/testkit/simcluster"},
-	{"broker", "client"},
-	{"kv"},
-	{"internal/testkit/clustertest"},
+	{"catalog"},
+	{"client", "kv"},
+	{"broker"},
 	{"cluster"},
-	{"internal/domain/layout"},
-	{"broker/placement"},
-	{"broker/metadata"},
 	{"raftlog"},
-	{"storage", "internal/domain/envelope"},
-	{"internal/domain/procpool"},
-	{"internal/domain/crawler", "internal/domain/logsink"},
-	{"internal/domain/principal", "internal/domain/messaging"},
-	{"auth", "keyring", "proto"},
+	{"storage", "proto"},
 	{"internal"},
-	{"stream", "api/awsapi/shape"},
+	{"auth", "keyring"},
+	{"stream"},
 }
 
-// misplaced gives the reason for each package that layers lists apart from its folder.
-var misplaced = map[string]string{
-	"internal/domain/layout":       "the controller and the balancer share it, and it needs placement",
-	"api/awsapi/shape":             "it imports nothing of Runnel, internal/domain/shapes builds on it for api and the services, and its import path is released",
-	"client/clienttest":            "it starts a whole node for the tests of the client's users, who look for it beside the client",
-	"internal/testkit/clustertest": "the tests of several folders share it, and outside internal/ its names would be frozen",
-	"internal/testkit/simcluster":  "it runs whole brokers for the simulations of several folders, and outside internal/ its names would be frozen",
-	"internal/domain/envelope":     "kv and the services share it, it needs keyring, and outside internal/ its names would be frozen",
-	"internal/domain/principal":    "api and the services share it, it needs auth, and outside internal/ its names would be frozen",
-	"internal/domain/crawler":      "api and the services share it, it needs principal, and outside internal/ its names would be frozen",
-	"internal/domain/messaging":    "several services share it, and it needs auth",
-	"internal/domain/procpool":     "delivery and the services share it, and it needs logsink",
-	"internal/domain/logsink":      "delivery and the services share it, and it needs principal",
-	"broker/metadata":              "the metadata group also holds the topology, which cluster needs, and its import path is released",
-	"broker/placement":             "it also places replicas and leaders for cluster, and its import path is released",
+// upward lists the exceptions: for the packages in a tree, the higher trees that they may import.
+var upward = map[string][]string{
+	// The only exception in the binary. The metadata group also holds the topology, and placement also
+	// places replicas and leaders. Their import paths are released, so they cannot move down.
+	"cluster": {"broker/metadata", "broker/placement"},
+
+	// It starts a whole node for the tests of the client's users, who look for it beside the client.
+	"client/clienttest": {"node"},
+
+	// The tests of several folders share these, and outside internal/ their names would be frozen.
+	"internal/testkit/clustertest": {"broker/metadata", "cluster", "raftlog", "storage"},
+	"internal/testkit/simcluster":  {"broker", "cluster", "raftlog", "storage"},
+	"internal/testkit/testbroker":  {"kv", "broker", "cluster", "raftlog", "storage"},
 }
 
-// layerOf returns the most specific entry of layers that contains pkg, and the index of its layer.
-// The entry is "" if there is none.
-func layerOf(pkg string) (entry string, layer int) {
-	if under(pkg, "internal/service") {
-		// It is the private half of service, and lies here so that node can import new services.
-		pkg = "service"
-	}
-	for i, entries := range layers {
-		for _, e := range entries {
-			if under(pkg, e) && len(e) > len(entry) {
-				entry, layer = e, i
-			}
+// folder returns the top-level folder of a package.
+func folder(pkg string) string {
+	first, _, _ := strings.Cut(pkg, "/")
+	return first
+}
+
+// layerOf returns the index of a package's layer, or -1 if it has none.
+func layerOf(pkg string) int {
+	return slices.IndexFunc(layers, func(folders []string) bool { return slices.Contains(folders, folder(pkg)) })
+}
+
+// goesDown reports whether an import stays in its folder or leads to a lower layer.
+func goesDown(pkg, imported string) bool {
+	return layerOf(pkg) >= 0 && (folder(pkg) == folder(imported) || layerOf(pkg) < layerOf(imported))
+}
+
+// mayImport reports whether the layers or their exceptions let one package of the module import another.
+func mayImport(pkg, imported string) bool {
+	for tree, allowed := range upward {
+		if under(pkg, tree) && under(imported, allowed...) {
+			return true
 		}
 	}
-	return entry, layer
-}
-
-// mayImport reports whether the layers let one package of the module import another.
-func mayImport(pkg, imported string) bool {
-	from, above := layerOf(pkg)
-	to, below := layerOf(imported)
-	return from != "" && to != "" && (from == to || above < below)
-}
-
-// nested returns the entries of layers that are not top-level folders.
-func nested() []string {
-	return slices.DeleteFunc(slices.Concat(layers...), func(e string) bool { return !strings.Contains(e, "/") })
+	return goesDown(pkg, imported)
 }

@@ -1,7 +1,6 @@
 package arch
 
 import (
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -10,7 +9,7 @@ import (
 
 func TestImportsGoDown(t *testing.T) {
 	for _, p := range packages(t) {
-		if entry, _ := layerOf(p.rel()); entry == "" {
+		if layerOf(p.rel()) < 0 {
 			t.Errorf("%s is in no layer: add its folder to layers.go", p.rel())
 			continue
 		}
@@ -27,11 +26,13 @@ func TestLayersCanFail(t *testing.T) {
 		{"broker", "delivery/definition"},
 		{"catalog/schema", "delivery/convert/hive"},
 		{"service/catalogsvc", "node"},
-		{"client", "broker"},
-		{"client", "client/clienttest"},
-		{"broker/metadata", "broker"},
+		{"client", "kv"},
+		{"client", "node"},
+		{"broker", "client"},
 		{"cluster", "broker/shardlog"},
-		{"internal/domain/config", "auth"},
+		{"internal/config", "storage"},
+		{"auth", "internal/config"},
+		{"unlisted", "stream"},
 		{"node", "unlisted"},
 	} {
 		if mayImport(c[0], c[1]) {
@@ -40,30 +41,17 @@ func TestLayersCanFail(t *testing.T) {
 	}
 }
 
-// An exception needs a reason, and must be removed when the package fits its folder's layer.
-func TestMisplacedPackages(t *testing.T) {
-	if got, want := slices.Sorted(maps.Keys(misplaced)), slices.Sorted(slices.Values(nested())); !slices.Equal(got, want) {
-		t.Errorf("there are reasons for %v, but layers lists %v", got, want)
-	}
-	needed := map[string]bool{}
-	for _, p := range packages(t) {
-		for _, imp := range p.Imports {
-			if imported, mine := ours(imp); mine {
-				needed[p.rel()] = needed[p.rel()] || !mayImport(folder(p.rel()), imported)
-				needed[imported] = needed[imported] || !mayImport(p.rel(), folder(imported))
+func TestUpwardImportsAreNeeded(t *testing.T) {
+	for tree, allowed := range upward {
+		for _, target := range allowed {
+			needed := slices.ContainsFunc(packages(t), func(p pkg) bool {
+				return under(p.rel(), tree) && slices.ContainsFunc(p.Imports, func(imp string) bool { return under(imp, self+target) })
+			})
+			if !needed || goesDown(tree, target) {
+				t.Errorf("%s needs no exception for %s: remove it from layers.go", tree, target)
 			}
 		}
 	}
-	for pkg := range misplaced {
-		if !needed[pkg] {
-			t.Errorf("%s needs no exception: remove it from layers.go", pkg)
-		}
-	}
-}
-
-func folder(pkg string) string {
-	first, _, _ := strings.Cut(pkg, "/")
-	return first
 }
 
 // TestLayersAreDrawn compares layers with the table in docs/architecture.md.

@@ -15,8 +15,8 @@ func TestOnlyTheMemoryPlanReadsTheHeapLimit(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if p.rel() != "internal/domain/memory" && bytes.Contains(text, []byte("debug.SetMemoryLimit")) {
-				t.Errorf("%s/%s uses the heap limit: add a share to internal/domain/memory instead", p.rel(), name)
+			if p.rel() != "internal/host/memory" && bytes.Contains(text, []byte("debug.SetMemoryLimit")) {
+				t.Errorf("%s/%s uses the heap limit: add a share to internal/host/memory instead", p.rel(), name)
 			}
 		}
 	}

@@ -66,7 +66,7 @@ var stateMachines = map[string][]string{
 
 // metadataUsers are the service packages that may import broker/metadata. The list may only shrink.
 var metadataUsers = []string{
-	"internal/service/shardscan", "internal/service/standin", "internal/service/fanout",
+	"service/internal/shardscan", "service/internal/standin", "service/internal/fanout",
 	"service/browsesvc", "service/catalogsvc", "service/deliverysvc",
 	"service/functionsvc/internal/mapping", "service/functionsvc/internal/poller", "service/metricsvc",
 	"service/queuesvc/internal/control", "service/queuesvc/internal/dispatch", "service/queuesvc/internal/feed",
@@ -77,7 +77,7 @@ var metadataUsers = []string{
 var rules = []rule{
 	{
 		name:    "libraries know no Runnel",
-		why:     "internal/lib holds small libraries; code that needs more belongs in internal/domain",
+		why:     "internal/lib holds small libraries; code that needs more belongs in another folder of internal",
 		applies: func(p string) bool { return under(p, "internal/lib") },
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
@@ -97,19 +97,19 @@ var rules = []rule{
 	},
 	{
 		name: "new services keep out of the metadata",
-		why:  "every node holds all metadata in memory, and streams depend on it; use internal/service/resource",
+		why:  "every node holds all metadata in memory, and streams depend on it; use service/internal/resource",
 		applies: func(p string) bool {
-			return under(p, "service", "internal/service") && !slices.Contains(metadataUsers, p)
+			return under(p, "service") && !slices.Contains(metadataUsers, p)
 		},
 		allows:  func(imp string) bool { return imp != self+"broker/metadata" },
-		planted: planted{"internal/service/logsvc", self + "broker/metadata"},
+		planted: planted{"service/logsvc", self + "broker/metadata"},
 	},
 	{
 		name:    "pure packages",
 		inTests: true,
 		why:     "the vocabulary, the pure decisions and the keeper of keys depend on nothing but the standard library and stream",
 		applies: func(p string) bool {
-			return under(p, "stream", "keyring", "storage/key", "broker/placement", "broker/quota", "broker/scaling", "broker/consumergroup")
+			return p == "broker/placement" || under(p, "stream", "keyring", "storage/key", "broker/quota", "broker/scaling", "broker/consumergroup")
 		},
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
@@ -119,6 +119,16 @@ var rules = []rule{
 			return standard(imp) || testOnly(imp)
 		},
 		planted: planted{"stream", self + "storage"},
+	},
+	{
+		name:    "what cluster imports of broker stands alone",
+		why:     "cluster imports these packages against the layers, so they must not bring the rest of broker along",
+		applies: func(p string) bool { return under(p, upward["cluster"]...) },
+		allows: func(imp string) bool {
+			o, mine := ours(imp)
+			return !mine || under(o, upward["cluster"]...) || !under(o, "broker", "cluster")
+		},
+		planted: planted{"broker/metadata", self + "broker/shardlog"},
 	},
 	{
 		name:    "one door to consensus",
@@ -182,7 +192,7 @@ var rules = []rule{
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
 			if mine {
-				return under(o, "auth", "stream", "internal/domain/deny", "internal/domain/awsarn")
+				return under(o, "auth", "stream")
 			}
 			return standard(imp)
 		},
@@ -224,9 +234,9 @@ var rules = []rule{
 	},
 	{
 		name: "flags belong to cmd",
-		why:  "only cmd and internal/domain/config read flags; a library that does cannot be embedded",
+		why:  "only cmd and internal/config read flags; a library that does cannot be embedded",
 		applies: func(p string) bool {
-			return !under(p, "cmd", "internal/domain/config", "internal/testkit/testenv", "bench", "test")
+			return !under(p, "cmd", "internal/config", "internal/testkit/testenv", "bench", "test")
 		},
 		allows:  func(imp string) bool { return imp != "flag" && imp != "github.com/spf13/cobra" },
 		planted: planted{"broker", "flag"},

@@ -11,7 +11,7 @@ import (
 )
 
 // TestPublicSurface keeps the packages that other modules can import from growing in number, because
-// every release freezes their names. testdata/public.txt lists those of the releases, and takes no more.
+// every release freezes their names. testdata/public.txt lists them. Add only the top package of a new service.
 func TestPublicSurface(t *testing.T) {
 	text, err := os.ReadFile("testdata/public.txt")
 	if err != nil {

@@ -3,7 +3,7 @@ package diagnosis
 import (
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 )
 
 // conditions adds a finding for each condition that a node reports, unless another node has reported

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/cert"
-	"github.com/runnel-io/runnel/internal/domain/health"
-	"github.com/runnel-io/runnel/internal/domain/sandbox"
+	"github.com/runnel-io/runnel/internal/exec/sandbox"
+	"github.com/runnel-io/runnel/internal/host/cert"
+	"github.com/runnel-io/runnel/internal/host/health"
 )
 
 // SlowSync is the sync latency above which a disk is reported as slow.

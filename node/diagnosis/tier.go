@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 )
 
 // Tier is a node's view of tiered storage. The JSON names are wire format.

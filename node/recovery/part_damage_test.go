@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/parts"
+	"github.com/runnel-io/runnel/internal/core/parts"
 	"github.com/runnel-io/runnel/node/internal/assembly"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/snapshot"

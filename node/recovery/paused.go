@@ -5,22 +5,22 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/runnel-io/runnel/internal/domain/crawler"
-	"github.com/runnel-io/runnel/internal/domain/health"
-	"github.com/runnel-io/runnel/internal/service/batchsvc"
-	"github.com/runnel-io/runnel/internal/service/bucketclaim"
-	"github.com/runnel-io/runnel/internal/service/logsvc"
-	"github.com/runnel-io/runnel/internal/service/mirrorsvc"
-	"github.com/runnel-io/runnel/internal/service/stacksvc"
+	"github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/lake/crawler"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
+	"github.com/runnel-io/runnel/service/batchsvc"
+	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/deliverysvc"
 	"github.com/runnel-io/runnel/service/functionsvc"
+	"github.com/runnel-io/runnel/service/logsvc"
 	"github.com/runnel-io/runnel/service/metricsvc"
+	"github.com/runnel-io/runnel/service/mirrorsvc"
 	"github.com/runnel-io/runnel/service/sqlsvc"
+	"github.com/runnel-io/runnel/service/stacksvc"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 )
@@ -65,7 +65,7 @@ func ListPaused(cfg Config) (all []health.Paused, err error) {
 			all = append(all, paused)
 		}
 	}
-	return append(all, bucketclaim.PausedByRestore(meta, cluster)...), failure
+	return append(all, bucketsvc.PausedByRestore(meta, cluster)...), failure
 }
 
 // readPartition returns the items that a group will have once the node has started. The latest changes

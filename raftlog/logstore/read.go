@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	faults "github.com/runnel-io/runnel/internal/domain/damage"
+	faults "github.com/runnel-io/runnel/internal/core/damage"
 	"github.com/runnel-io/runnel/storage"
 )
 

@@ -17,9 +17,9 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/packing"
-	"github.com/runnel-io/runnel/internal/service/shardscan"
 	"github.com/runnel-io/runnel/node"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 )
 
 func aggregate(key string, data ...string) string {

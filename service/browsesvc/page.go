@@ -6,10 +6,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/runnel-io/runnel/internal/service/shardscan"
-	"github.com/runnel-io/runnel/internal/service/unpack"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/browsesvc/internal/match"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
+	"github.com/runnel-io/runnel/service/internal/unpack"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -5,10 +5,10 @@ import (
 	"context"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/service/shardscan"
-	"github.com/runnel-io/runnel/internal/service/unpack"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
+	"github.com/runnel-io/runnel/service/internal/unpack"
 	"github.com/runnel-io/runnel/stream"
 )
 

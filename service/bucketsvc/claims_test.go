@@ -8,9 +8,9 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
-	"github.com/runnel-io/runnel/internal/service/bucketclaim"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
 )
 
 func taggedClaim(account string) bucketclaim.Claim {

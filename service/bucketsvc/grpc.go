@@ -12,15 +12,15 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/internal/lib/lists"
-	"github.com/runnel-io/runnel/internal/service/bucketclaim"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/registry"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/s3api"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
+	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -14,14 +14,14 @@ import (
 
 	"github.com/runnel-io/runnel/internal/lib/metric"
 	"github.com/runnel-io/runnel/internal/lib/retry"
-	"github.com/runnel-io/runnel/internal/service/bucketclaim"
-	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/lifecycle"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/registry"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/s3api"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 	"github.com/runnel-io/runnel/service/deliverysvc"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 )
 
 // Service implements service.Service. Open is safe for concurrent use.

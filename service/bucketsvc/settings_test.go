@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/service/bucketclaim"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node/testcluster"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
 )
 
 func TestExpiryWaitsAfterARestore(t *testing.T) {

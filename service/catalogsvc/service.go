@@ -11,13 +11,13 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/domain/crawler"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/service/formatgate"
-	"github.com/runnel-io/runnel/internal/service/icebergtable"
-	"github.com/runnel-io/runnel/internal/service/jobs"
-	"github.com/runnel-io/runnel/internal/service/lake"
+	"github.com/runnel-io/runnel/internal/host/supervise"
+	"github.com/runnel-io/runnel/internal/lake/crawler"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/formatgate"
+	"github.com/runnel-io/runnel/service/internal/icebergtable"
+	"github.com/runnel-io/runnel/service/internal/jobs"
+	"github.com/runnel-io/runnel/service/internal/lake"
 )
 
 // Service implements service.Service.

@@ -1,11 +1,11 @@
 package crawlersvc
 
 import (
-	"github.com/runnel-io/runnel/internal/domain/crawler"
-	"github.com/runnel-io/runnel/internal/domain/health"
-	"github.com/runnel-io/runnel/internal/service/formatgate"
-	"github.com/runnel-io/runnel/internal/service/restorehold"
+	"github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/lake/crawler"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/formatgate"
+	"github.com/runnel-io/runnel/service/internal/restorehold"
 )
 
 // holdAfterRestore pauses the schedules of a restored cluster until "runnel cluster resume".

@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/crawler"
-	"github.com/runnel-io/runnel/internal/domain/logsink"
+	"github.com/runnel-io/runnel/internal/aws/logsink"
+	"github.com/runnel-io/runnel/internal/lake/crawler"
 	"github.com/runnel-io/runnel/internal/lib/retry"
-	"github.com/runnel-io/runnel/internal/service/jobs"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/stream"
 )
 

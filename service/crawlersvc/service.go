@@ -10,14 +10,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/domain/crawler"
+	"github.com/runnel-io/runnel/internal/lake/crawler"
 	"github.com/runnel-io/runnel/internal/lib/cron"
-	"github.com/runnel-io/runnel/internal/service/jobs"
-	"github.com/runnel-io/runnel/internal/service/rolebind"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/catalogsvc"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/crawl"
+	"github.com/runnel-io/runnel/service/internal/jobs"
+	"github.com/runnel-io/runnel/service/internal/rolebind"
 )
 
 // Service implements service.Service.

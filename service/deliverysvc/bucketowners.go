@@ -10,8 +10,8 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/service/bucketclaim"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
 	"github.com/runnel-io/runnel/stream"
 )
 

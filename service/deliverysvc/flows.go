@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/logsink"
+	"github.com/runnel-io/runnel/internal/aws/logsink"
 )
 
 func (s *Service) addFlows() { logsink.AddFlows(s.env.Logs, s.flows) }

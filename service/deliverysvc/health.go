@@ -8,10 +8,10 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/paused"
-	"github.com/runnel-io/runnel/internal/domain/health"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/service/standin"
+	"github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/stream"
 )
 

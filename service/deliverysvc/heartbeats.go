@@ -7,7 +7,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery"
-	"github.com/runnel-io/runnel/internal/service/roster"
+	"github.com/runnel-io/runnel/service/internal/roster"
 	"github.com/runnel-io/runnel/stream"
 )
 

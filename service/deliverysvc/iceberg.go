@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/service/formatgate"
+	"github.com/runnel-io/runnel/service/internal/formatgate"
 )
 
 func (s *Service) usesOwnIceberg(d *definition.Definition) bool {

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/auth/deny"
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/deny"
 )
 
 // authorizeUse returns an error unless the caller may use the functions and the destination stream

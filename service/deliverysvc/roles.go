@@ -6,16 +6,16 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/auth/deny"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/iceberg"
 	"github.com/runnel-io/runnel/delivery/setaside"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/deny"
-	"github.com/runnel-io/runnel/internal/service/icebergtable"
-	"github.com/runnel-io/runnel/internal/service/rolebind"
+	"github.com/runnel-io/runnel/service/internal/icebergtable"
+	"github.com/runnel-io/runnel/service/internal/rolebind"
 	"github.com/runnel-io/runnel/stream"
 )
 

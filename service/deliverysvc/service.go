@@ -29,13 +29,13 @@ import (
 	"github.com/runnel-io/runnel/delivery/routes"
 	"github.com/runnel-io/runnel/delivery/secrets"
 	"github.com/runnel-io/runnel/delivery/setaside"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/service/icebergtable"
-	"github.com/runnel-io/runnel/internal/service/lake"
-	"github.com/runnel-io/runnel/internal/service/roster"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/deliverysvc/internal/consolequota"
 	"github.com/runnel-io/runnel/service/deliverysvc/internal/mirroring"
+	"github.com/runnel-io/runnel/service/internal/icebergtable"
+	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/service/internal/roster"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery"
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/domain/memory"
-	"github.com/runnel-io/runnel/internal/service/roster"
+	"github.com/runnel-io/runnel/internal/host/memory"
+	"github.com/runnel-io/runnel/service/internal/roster"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -9,10 +9,10 @@ import (
 	"github.com/runnel-io/runnel/delivery"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/paused"
-	"github.com/runnel-io/runnel/internal/domain/principal"
-	"github.com/runnel-io/runnel/internal/service/mirrored"
-	"github.com/runnel-io/runnel/internal/service/rolebind"
+	"github.com/runnel-io/runnel/internal/aws/principal"
 	"github.com/runnel-io/runnel/service/deliverysvc/internal/mirroring"
+	"github.com/runnel-io/runnel/service/internal/mirrored"
+	"github.com/runnel-io/runnel/service/internal/rolebind"
 )
 
 // standbys implements mirroring.Deliveries.

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/awsjson"
-	"github.com/runnel-io/runnel/internal/domain/mirror"
-	"github.com/runnel-io/runnel/internal/service/formatgate"
+	"github.com/runnel-io/runnel/internal/aws/awsjson"
+	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/service/internal/formatgate"
 	"github.com/runnel-io/runnel/stream"
 )
 

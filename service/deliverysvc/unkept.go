@@ -5,8 +5,8 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/domain/unkept"
-	"github.com/runnel-io/runnel/internal/service/formatgate"
+	"github.com/runnel-io/runnel/internal/aws/unkept"
+	"github.com/runnel-io/runnel/service/internal/formatgate"
 )
 
 func (p Place) isDirectory() bool { return p.Dir != "" || p.Exposes != "" }

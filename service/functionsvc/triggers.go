@@ -5,14 +5,14 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/runnel-io/runnel/internal/domain/health"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/service/standin"
+	"github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/async"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/poller"
+	"github.com/runnel-io/runnel/service/internal/standin"
 )
 
 // Triggers returns the service that runs event source mappings and asynchronous invocations. It must be

@@ -1,7 +1,7 @@
 package metricsvc
 
 import (
-	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/alarm"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"

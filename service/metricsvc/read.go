@@ -10,7 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/lib/lists"
-	"github.com/runnel-io/runnel/internal/service/fanout"
+	"github.com/runnel-io/runnel/service/internal/fanout"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/cloudwatch"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/usage"

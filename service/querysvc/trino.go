@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi"
-	"github.com/runnel-io/runnel/internal/domain/memory"
-	"github.com/runnel-io/runnel/internal/domain/trinoclient"
+	"github.com/runnel-io/runnel/internal/host/memory"
+	"github.com/runnel-io/runnel/internal/lake/trinoclient"
 	"github.com/runnel-io/runnel/service/querysvc/internal/execution"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
 	"github.com/runnel-io/runnel/service/querysvc/internal/trino"

@@ -7,8 +7,8 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
-	"github.com/runnel-io/runnel/internal/domain/memory"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/host/memory"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"

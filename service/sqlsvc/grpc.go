@@ -1,7 +1,7 @@
 package sqlsvc
 
 import (
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/preview"

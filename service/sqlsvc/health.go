@@ -3,12 +3,12 @@ package sqlsvc
 import (
 	"context"
 
-	"github.com/runnel-io/runnel/internal/domain/caps"
-	"github.com/runnel-io/runnel/internal/domain/health"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/service/standin"
+	"github.com/runnel-io/runnel/internal/core/caps"
+	"github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 )
 

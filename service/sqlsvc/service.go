@@ -7,11 +7,11 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/service/jobs"
-	"github.com/runnel-io/runnel/internal/service/rolebind"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/deliverysvc"
+	"github.com/runnel-io/runnel/service/internal/jobs"
+	"github.com/runnel-io/runnel/service/internal/rolebind"
 	"github.com/runnel-io/runnel/service/metricsvc"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/analytics"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"

@@ -3,7 +3,7 @@ package tablesvc
 import (
 	"fmt"
 
-	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 )
 
 // conditions reports the tables whose changes cannot reach their streams, in the partitions that this

@@ -10,8 +10,8 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/quota"
 	"github.com/runnel-io/runnel/internal/lib/sorting"
-	"github.com/runnel-io/runnel/internal/service/fanout"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service/internal/fanout"
 	"github.com/runnel-io/runnel/stream"
 )
 

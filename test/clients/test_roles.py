@@ -1,4 +1,4 @@
-"""IAM and STS through boto3. The Go tests of internal/service/iamsvc cover web identities, binding and node failures."""
+"""IAM and STS through boto3. The Go tests of service/iamsvc cover web identities, binding and node failures."""
 
 import json
 import subprocess

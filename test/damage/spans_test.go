@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/domain/spans"
-	"github.com/runnel-io/runnel/internal/service/testbroker"
+	"github.com/runnel-io/runnel/internal/core/spans"
+	"github.com/runnel-io/runnel/internal/testkit/testbroker"
 	"github.com/runnel-io/runnel/node"
 )
 

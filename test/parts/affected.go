@@ -11,6 +11,9 @@ var commonInputs = []string{
 	"go.mod", "go.sum", "Makefile", ".ci/env", ".ci/install", ".ci/isolated", ".ci/unskipped", "test/parts/table.go",
 }
 
+// commonServices are used by streams or by every other service: roles, names of keys, and logs.
+var commonServices = []string{"iam", "key", "log"}
+
 // changedFiles returns the files that differ between a commit and the working tree, including new
 // files that are not ignored. A renamed file is listed under both names.
 func changedFiles(root, commit string) ([]string, error) {
@@ -67,7 +70,7 @@ func (p part) serverPackages(packages packageSet) map[string]bool {
 		rest, ok := strings.CutPrefix(dir, "service/")
 		folder, _, _ := strings.Cut(rest, "/")
 		name, isService := strings.CutSuffix(folder, "svc")
-		return ok && isService && !selects(p.server, name)
+		return ok && isService && !selects(p.server, name) && !selects(commonServices, name)
 	})
 	return found
 }

@@ -112,6 +112,8 @@ func TestAffected(t *testing.T) {
 		{"storage/tables_test.go", "full-storage race-storage fuzz-streams planted-1 planted-2", "*"},
 		{"service/queuesvc/internal/ledger/ledger.go", "queue-kills simulation-state full-services releases", "faults sql-kills full-storage"},
 		{"service/queuesvc/internal/ledger/testdata/new", "full-services race-services fuzz-services", "*"},
+		{"service/videosvc/service.go", "video-kills real-video full-services", "faults sql-kills"},
+		{"service/keysvc/service.go", "faults sql-kills video-kills", "full-storage"},
 		{"api/console/assets/dist/index.html", "image full-other", "full-broker"},
 		{"internal/testkit/processes/new.go", "cluster releases sql-kills", "full-storage"},
 	} {

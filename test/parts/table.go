@@ -41,8 +41,8 @@ var (
 	storagePackages = []string{"storage", "raftlog"}
 	brokerPackages  = []string{"broker", "cluster", "kv"}
 	nodePackages    = []string{"node", "backup", "test/damage", "test/clientsim"}
-	servicePackages = []string{"service", "internal/service"}
-	otherPackages   = []string{".", "!storage", "!raftlog", "!broker", "!cluster", "!kv", "!node", "!backup", "!service", "!internal/service", "!test"}
+	servicePackages = []string{"service"}
+	otherPackages   = []string{".", "!storage", "!raftlog", "!broker", "!cluster", "!kv", "!node", "!backup", "!service", "!test"}
 )
 
 // plantedPackages are the packages in internal/lib/planted/suites.txt.
@@ -105,8 +105,8 @@ var parts = []part{
 	},
 	{
 		name: "simulation-mirrors", about: "the same for a mirror between two clusters, and its promotion",
-		command:  "make simulation SIM_PACKAGE=internal/service/mirrorsvc/internal/nodetest",
-		packages: []string{"internal/service/mirrorsvc/internal/nodetest", "internal/testkit/seeded"},
+		command:  "make simulation SIM_PACKAGE=service/mirrorsvc/internal/nodetest",
+		packages: []string{"service/mirrorsvc/internal/nodetest", "internal/testkit/seeded"},
 	},
 	{
 		name: "planted-1", about: "half of the deliberate bugs, each of which a test must catch",
@@ -148,7 +148,7 @@ var parts = []part{
 	},
 	{
 		name: "video-kills", about: "video uploads while nodes are killed and frozen; large fragments and stalled clients in 512 MiB",
-		command: "RUNNEL_FULL=1 .ci/isolated .ci/unskipped make -o build video-kills", packages: []string{"test/video"}, server: streamsOnly,
+		command: "RUNNEL_FULL=1 .ci/isolated .ci/unskipped make -o build video-kills", packages: []string{"test/video"}, server: []string{"video"},
 	},
 	{
 		name: "process-kills", about: "triggers and queries while nodes are killed",
@@ -228,7 +228,7 @@ var parts = []part{
 	{
 		name: "real-deploy", about: "deployments with the AWS CLI, SAM, the CDK, osls and OpenTofu; the SAM transform beside AWS's",
 		command:  "test/deploy/install.sh; " + realGo + "; test/deploy/run.sh",
-		packages: []string{"internal/service/stacksvc/internal/sam"}, server: everyService,
+		packages: []string{"service/stacksvc/internal/sam"}, server: everyService,
 		files: []string{"test/deploy", "test/clients/nodes.py", "test/clients/programs.yaml"},
 	},
 	{
@@ -239,13 +239,13 @@ var parts = []part{
 	{
 		name: "real-jobs", about: "batch jobs on local Spark and on a Spark cluster",
 		command: "test/real/jobs/install.sh; test/real/pytest.sh jobs",
-		server:  []string{"function", "delivery", "catalog", "bucket", "crawler"},
+		server:  []string{"batch", "function", "delivery", "catalog", "bucket", "crawler"},
 		files:   append(realFiles("jobs", "spark"), "connectors/glue", "connectors/spark", "examples"),
 	},
 	{
 		name: "real-video", about: "AWS's Java producer and parser libraries for video; needs x86-64",
 		command: "test/real/video/install.sh; test/real/pytest.sh video",
-		server:  []string{"identity"}, files: append(realFiles("video"), "test/clients/video.py"),
+		server:  []string{"identity", "video"}, files: append(realFiles("video"), "test/clients/video.py"),
 	},
 	{
 		name: "real-queries", about: "Trino, dbt and Superset",

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
+	"github.com/runnel-io/runnel/internal/lake/duckdbcli"
 	"github.com/runnel-io/runnel/internal/testkit/processes"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 
-	"github.com/runnel-io/runnel/internal/domain/recordgen"
+	"github.com/runnel-io/runnel/internal/recordgen"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 

@@ -2,7 +2,7 @@ package firehose
 
 import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
 )
 
 const (

@@ -3,8 +3,8 @@ package firehose
 import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
-	"github.com/runnel-io/runnel/internal/domain/crawler"
-	"github.com/runnel-io/runnel/internal/domain/principal"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
+	"github.com/runnel-io/runnel/internal/aws/principal"
+	"github.com/runnel-io/runnel/internal/lake/crawler"
 )
 
 var (

@@ -7,10 +7,10 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
+	"github.com/runnel-io/runnel/auth/deny"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/catalog/schema"
-	"github.com/runnel-io/runnel/internal/domain/deny"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func schemaARN(r *awsapi.Request) (string, error) {

@@ -6,9 +6,9 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
+	"github.com/runnel-io/runnel/auth/deny"
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/domain/deny"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) registerVersion() awsapi.Operation {

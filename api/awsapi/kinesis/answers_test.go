@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -7,12 +7,12 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
 	"github.com/runnel-io/runnel/api/internal/rights"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/pack"
 	"github.com/runnel-io/runnel/delivery/processing"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 func (s service) createChannel() awsapi.Operation {

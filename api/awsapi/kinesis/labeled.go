@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
 )
 
 // ResourceLabels gives access to the tags and the policy of one resource.

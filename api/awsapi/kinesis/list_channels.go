@@ -5,7 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
 )
 
 // channelsPage is the kind of ListChannels' page tokens. They hold the last full name.

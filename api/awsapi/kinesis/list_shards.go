@@ -7,8 +7,8 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"github.com/runnel-io/runnel/auth/policy"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/stream"
 )
 

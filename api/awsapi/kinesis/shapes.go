@@ -2,7 +2,7 @@ package kinesis
 
 import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
 )
 
 // The shapes that operations share, with the constraints of the service's model.

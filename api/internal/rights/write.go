@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/auth/deny"
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/processing"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/deny"
-	"github.com/runnel-io/runnel/internal/domain/logsink"
+	"github.com/runnel-io/runnel/internal/aws/logsink"
 	"github.com/runnel-io/runnel/stream"
 )
 

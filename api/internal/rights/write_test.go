@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/auth/deny"
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/domain/deny"
 	"github.com/runnel-io/runnel/stream"
 )
 

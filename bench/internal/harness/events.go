@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/domain/recordgen"
+	"github.com/runnel-io/runnel/internal/recordgen"
 )
 
 // An event begins with its ID, a UUID. The first eight digits stand for the record's number, and the

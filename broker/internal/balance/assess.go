@@ -6,7 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/balance/planner"
 	"github.com/runnel-io/runnel/broker/placement"
-	"github.com/runnel-io/runnel/internal/domain/layout"
+	"github.com/runnel-io/runnel/broker/placement/layout"
 )
 
 // assess plans for the cluster as it is now. due reports whether the plan should be carried out.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/balance/planner"
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/stream"
 )
 

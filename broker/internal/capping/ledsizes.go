@@ -8,7 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/meter"
 	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/internal/domain/logstore"
+	"github.com/runnel-io/runnel/internal/core/logstore"
 	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/broker/internal/meter"
-	"github.com/runnel-io/runnel/internal/domain/caps"
-	"github.com/runnel-io/runnel/internal/domain/health"
-	"github.com/runnel-io/runnel/internal/domain/logstore"
+	"github.com/runnel-io/runnel/internal/core/caps"
+	"github.com/runnel-io/runnel/internal/core/logstore"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/stream"
 )
 

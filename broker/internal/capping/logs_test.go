@@ -10,8 +10,8 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/testnode"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/internal/domain/caps"
-	"github.com/runnel-io/runnel/internal/domain/logstore"
+	"github.com/runnel-io/runnel/internal/core/caps"
+	"github.com/runnel-io/runnel/internal/core/logstore"
 )
 
 func createWithRetention(n *testnode.Node, name string, shards, hours int) *metadata.Stream {

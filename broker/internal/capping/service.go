@@ -17,8 +17,8 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/shardview"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/caps"
-	"github.com/runnel-io/runnel/internal/domain/logstore"
+	"github.com/runnel-io/runnel/internal/core/caps"
+	"github.com/runnel-io/runnel/internal/core/logstore"
 	"github.com/runnel-io/runnel/stream"
 )
 

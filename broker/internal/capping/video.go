@@ -6,7 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/logstore"
+	"github.com/runnel-io/runnel/internal/core/logstore"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/keyname"
+	"github.com/runnel-io/runnel/internal/core/keyname"
 	"github.com/runnel-io/runnel/stream"
 )
 

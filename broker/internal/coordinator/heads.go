@@ -11,7 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/leaderwait"
+	"github.com/runnel-io/runnel/internal/host/leaderwait"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/broker/tailcache"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 )
 
 func TestPanicInTheBrokersCoreIsFatal(t *testing.T) {

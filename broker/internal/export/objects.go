@@ -9,7 +9,7 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/shardview"
 	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/dedup"
 	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/internal/staterows"
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/internal/lib/varint"
 	"github.com/runnel-io/runnel/stream"
 )

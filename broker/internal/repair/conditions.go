@@ -7,8 +7,8 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/damage"
-	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/core/damage"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/raftlog"
 )
 

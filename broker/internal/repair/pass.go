@@ -9,8 +9,8 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
-	"github.com/runnel-io/runnel/internal/domain/damage"
-	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/core/damage"
+	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"

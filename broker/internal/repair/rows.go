@@ -12,7 +12,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/core/damage"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/core/damage"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
-	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/stream"
 )
 

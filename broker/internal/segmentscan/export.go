@@ -3,7 +3,7 @@ package segmentscan
 import (
 	"errors"
 
-	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/core/damage"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/internal/domain/floordoc"
+	"github.com/runnel-io/runnel/internal/core/floordoc"
 	"github.com/runnel-io/runnel/stream"
 )
 

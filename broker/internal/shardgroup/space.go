@@ -1,7 +1,7 @@
 package shardgroup
 
 import (
-	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/raftlog"
 )
 

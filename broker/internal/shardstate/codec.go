@@ -5,7 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/broker/internal/staterows"
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/internal/lib/varint"
 )
 

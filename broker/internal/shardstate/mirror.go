@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/runnel-io/runnel/broker/internal/staterows"
-	"github.com/runnel-io/runnel/internal/domain/mirror"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/lib/varint"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/tier"
+	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"

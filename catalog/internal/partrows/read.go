@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/partkey"
+	"github.com/runnel-io/runnel/internal/lake/partkey"
 	"github.com/runnel-io/runnel/kv"
 )
 

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/partkey"
+	"github.com/runnel-io/runnel/internal/lake/partkey"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -3,7 +3,7 @@ package partrows
 import (
 	"context"
 
-	"github.com/runnel-io/runnel/internal/domain/partkey"
+	"github.com/runnel-io/runnel/internal/lake/partkey"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )

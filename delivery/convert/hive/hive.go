@@ -1,8 +1,8 @@
 // Package hive exports the Hive column types that the catalog and format conversion share. They are
-// defined in internal/domain/hive, below both.
+// defined in internal/lake/hive, below both.
 package hive
 
-import "github.com/runnel-io/runnel/internal/domain/hive"
+import "github.com/runnel-io/runnel/internal/lake/hive"
 
 type (
 	Kind    = hive.Kind    // what sort of type a Type is

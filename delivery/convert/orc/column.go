@@ -6,7 +6,7 @@ import (
 	"math"
 	"math/big"
 
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 )
 
 // Kinds of streams, by their numbers in the format.

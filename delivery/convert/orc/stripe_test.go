@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 )
 
 // Two bytes of JSON can be eight of a stripe, so the size of the input does not bound memory.

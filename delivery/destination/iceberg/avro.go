@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/avro/ocf"
 
-	"github.com/runnel-io/runnel/internal/domain/icebergmeta"
+	"github.com/runnel-io/runnel/internal/lake/icebergmeta"
 )
 
 // record has the values of an Avro record by the ids that Iceberg gives to fields, so that

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/internal/domain/icebergmeta"
+	"github.com/runnel-io/runnel/internal/lake/hive"
+	"github.com/runnel-io/runnel/internal/lake/icebergmeta"
 )
 
 // NewTable is what a table is to be.

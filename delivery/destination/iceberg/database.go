@@ -15,7 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/postgres"
-	"github.com/runnel-io/runnel/internal/domain/icebergmeta"
+	"github.com/runnel-io/runnel/internal/lake/icebergmeta"
 )
 
 // database is a catalog in PostgreSQL, as Iceberg's JDBC catalog and pyiceberg's SqlCatalog keep

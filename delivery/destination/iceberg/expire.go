@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/icebergmeta"
+	"github.com/runnel-io/runnel/internal/lake/icebergmeta"
 )
 
 // leastSnapshotAge keeps a snapshot for the queries that read it, and for the retry of its batch.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/domain/icebergmeta"
+	"github.com/runnel-io/runnel/internal/lake/icebergmeta"
 	"github.com/runnel-io/runnel/stream"
 )
 

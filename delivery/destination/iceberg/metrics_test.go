@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/avro/ocf"
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 )
 
 // tableWith returns a table whose column c, with ID 3, has the given type and partition transforms.

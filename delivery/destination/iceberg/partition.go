@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/murmur3"
 
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 )
 
 // partitioning says which partition of a table a row is in. The zero value has one for all.

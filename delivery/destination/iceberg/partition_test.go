@@ -12,7 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 )
 
 // The hashes are those that the specification of Iceberg tells for its readers to check.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/copycommand"
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/domain/loadlog"
+	"github.com/runnel-io/runnel/internal/lake/loadlog"
 )
 
 const (

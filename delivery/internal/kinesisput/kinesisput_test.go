@@ -17,7 +17,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/deliverytest"
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/internal/domain/awsjson"
+	"github.com/runnel-io/runnel/internal/aws/awsjson"
 )
 
 // kinesis serves PutRecords.

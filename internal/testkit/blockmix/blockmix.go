@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/compression"
+	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"

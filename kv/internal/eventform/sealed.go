@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 
-	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/internal/lib/varint"
 	"github.com/runnel-io/runnel/stream"
 )

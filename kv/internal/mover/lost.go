@@ -3,7 +3,7 @@ package mover
 import (
 	"fmt"
 
-	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 )
 
 // reportLost raises the alarm for slots without a complete copy, or clears it if there are none.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/service/fanout"
+	"github.com/runnel-io/runnel/service"
 )
 
 // keyChangeWait is how long an unresponsive node can delay the response to a change of a key.
@@ -37,6 +37,6 @@ func (c KeyStore) await(ctx context.Context, err error) error {
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/2) // the response has the only copy of a new secret that the caller gets
 	}
-	fanout.AwaitMetadata(ctx, c.Broker, wait)
+	service.AwaitMetadata(ctx, c.Broker, wait)
 	return nil
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/auth"
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/service/queuesvc"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -1,8 +1,8 @@
 package admission
 
 import (
-	"github.com/runnel-io/runnel/internal/domain/health"
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/host/memory"
 )
 
 // Conditions reports sustained refusals, which clients hide by retrying.

@@ -3,7 +3,7 @@ package admission
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/lib/metric"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/cluster/kind"
-	"github.com/runnel-io/runnel/internal/domain/floordoc"
-	"github.com/runnel-io/runnel/internal/domain/parts"
+	"github.com/runnel-io/runnel/internal/core/floordoc"
+	"github.com/runnel-io/runnel/internal/core/parts"
 	"github.com/runnel-io/runnel/raftlog"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/parts"
+	"github.com/runnel-io/runnel/internal/core/parts"
 )
 
 // A member without a name could be impersonated with any certificate until it has announced itself.

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/runnel-io/runnel/cluster/kind"
-	"github.com/runnel-io/runnel/internal/domain/parts"
+	"github.com/runnel-io/runnel/internal/core/parts"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 )

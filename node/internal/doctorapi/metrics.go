@@ -3,7 +3,7 @@ package doctorapi
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/lib/metric"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
-	"github.com/runnel-io/runnel/internal/domain/unkept"
+	"github.com/runnel-io/runnel/internal/aws/unkept"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service"

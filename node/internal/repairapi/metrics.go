@@ -3,7 +3,7 @@ package repairapi
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/core/damage"
 	"github.com/runnel-io/runnel/internal/lib/metric"
 )
 

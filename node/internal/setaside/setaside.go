@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/core/damage"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage"

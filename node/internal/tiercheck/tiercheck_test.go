@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/tier"
-	"github.com/runnel-io/runnel/internal/domain/tier/tiertest"
+	"github.com/runnel-io/runnel/internal/core/tier"
+	"github.com/runnel-io/runnel/internal/core/tier/tiertest"
 	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 	"github.com/runnel-io/runnel/storage"
 )

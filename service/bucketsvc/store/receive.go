@@ -11,7 +11,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/checksum"
 )
 

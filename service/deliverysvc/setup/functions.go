@@ -12,7 +12,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/function"
 	"github.com/runnel-io/runnel/delivery/processing"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/objectstore"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/destination/iceberg"
 	"github.com/runnel-io/runnel/delivery/destination/postgres"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/lib/textfile"
 	"github.com/runnel-io/runnel/objectstore"
 )

@@ -14,7 +14,7 @@ import (
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/runnel-io/runnel/delivery/secrets"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/lib/textfile"
 	"github.com/runnel-io/runnel/objectstore"
 	"github.com/runnel-io/runnel/service/deliverysvc"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/sstable"
 
-	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/core/damage"
 )
 
 // An excise cuts each table that crosses one of its bounds. Pebble reads the row beside the cut, ignores an

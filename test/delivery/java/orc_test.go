@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/delivery/convert/orc"
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 )
 
 // column is one with values that the reader prints as they are written here.

@@ -12,7 +12,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/runnel-io/runnel/internal/domain/precompressed"
+	"github.com/runnel-io/runnel/internal/core/precompressed"
 	"github.com/runnel-io/runnel/internal/lib/bufpool"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/proto/runnel/wire"

@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/runnel-io/runnel/internal/domain/precompressed"
+	"github.com/runnel-io/runnel/internal/core/precompressed"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/broker/placement"
-	"github.com/runnel-io/runnel/internal/domain/layout"
+	"github.com/runnel-io/runnel/broker/placement/layout"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -3,7 +3,7 @@ package planner
 import (
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/layout"
+	"github.com/runnel-io/runnel/broker/placement/layout"
 )
 
 // moveLeaders makes the best transfer or swap of leaders that relieves an overloaded node. Unlike a

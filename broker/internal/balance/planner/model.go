@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/broker/placement"
-	"github.com/runnel-io/runnel/internal/domain/layout"
+	"github.com/runnel-io/runnel/broker/placement/layout"
 	"github.com/runnel-io/runnel/stream"
 )
 

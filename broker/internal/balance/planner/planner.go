@@ -7,7 +7,7 @@
 package planner
 
 import (
-	"github.com/runnel-io/runnel/internal/domain/layout"
+	"github.com/runnel-io/runnel/broker/placement/layout"
 	"github.com/runnel-io/runnel/stream"
 )
 

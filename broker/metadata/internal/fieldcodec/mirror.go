@@ -1,6 +1,6 @@
 package fieldcodec
 
-import "github.com/runnel-io/runnel/internal/domain/mirror"
+import "github.com/runnel-io/runnel/internal/core/mirror"
 
 // MirrorState is one byte.
 func (f *Codec) MirrorState(v *mirror.State) {

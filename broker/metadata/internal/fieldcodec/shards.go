@@ -2,7 +2,7 @@ package fieldcodec
 
 import (
 	"github.com/runnel-io/runnel/broker/metadata/internal/shardmap"
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 )
 
 // Shard is the row of a shard, whose key has its ID.

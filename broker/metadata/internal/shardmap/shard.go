@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/stream"
 )
 

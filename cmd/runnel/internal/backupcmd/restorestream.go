@@ -15,7 +15,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/streamrestore"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/figures"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 )
 
 // reportFiles are where a report is written to, beside standard output.

@@ -3,7 +3,7 @@ package benchcmd
 import (
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 )
 
 // groupSettings adds the settings of a consumer group.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/load"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/lib/textfile"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/runnel-io/runnel/bench/scenario"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/ratesearch"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/threshold"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 )
 
 // searchSettings adds the settings of the search for the highest rate.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client/producer"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/stream"
 )
 

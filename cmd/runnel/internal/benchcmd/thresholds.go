@@ -12,7 +12,7 @@ import (
 	"github.com/runnel-io/runnel/bench/scenario"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/threshold"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 )
 
 // thresholdSetting is --threshold. It is parsed after the other settings, which decide what a load measures.

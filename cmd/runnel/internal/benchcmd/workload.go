@@ -12,9 +12,9 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/feed"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/workload"
-	"github.com/runnel-io/runnel/internal/domain/config"
-	"github.com/runnel-io/runnel/internal/domain/recordgen"
+	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/lib/textfile"
+	"github.com/runnel-io/runnel/internal/recordgen"
 	"github.com/runnel-io/runnel/stream"
 )
 

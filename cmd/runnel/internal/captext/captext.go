@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 )
 

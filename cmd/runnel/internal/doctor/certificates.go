@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/cert"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/host/cert"
 	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
 

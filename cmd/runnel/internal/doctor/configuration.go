@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/node/diagnosis"
 )
 

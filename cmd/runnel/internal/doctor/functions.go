@@ -3,9 +3,9 @@ package doctor
 import (
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/config"
-	"github.com/runnel-io/runnel/internal/domain/runtimes"
-	"github.com/runnel-io/runnel/internal/domain/sandbox"
+	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/exec/runtimes"
+	"github.com/runnel-io/runnel/internal/exec/sandbox"
 )
 
 // functions checks the confinement and the runtimes of uploaded functions, if uploads are on.

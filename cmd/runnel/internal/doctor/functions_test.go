@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 )
 
 func TestFunctions(t *testing.T) {

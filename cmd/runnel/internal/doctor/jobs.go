@@ -4,8 +4,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/config"
-	"github.com/runnel-io/runnel/internal/domain/runtimes"
+	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/exec/runtimes"
 )
 
 // jobs checks what batch jobs need, if uploads are on. A missing program is a failure only if a flag asks for it.

@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
-	"github.com/runnel-io/runnel/internal/domain/sandbox"
+	"github.com/runnel-io/runnel/internal/exec/sandbox"
+	"github.com/runnel-io/runnel/internal/lake/duckdbcli"
 )
 
 // Machine is what the configuration is held against.

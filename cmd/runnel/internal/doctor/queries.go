@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
-	"github.com/runnel-io/runnel/internal/domain/trinoclient"
+	"github.com/runnel-io/runnel/internal/lake/duckdbcli"
+	"github.com/runnel-io/runnel/internal/lake/trinoclient"
 )
 
 func findDuckDB(name string) (duckdbcli.Program, error) {

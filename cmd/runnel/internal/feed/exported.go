@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 
-	"github.com/runnel-io/runnel/internal/domain/mirror"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 )
 
 var errNotExported = errors.New(`it is not a record that this version of "runnel mirror reverse" has exported`)

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/domain/runtimes"
+	"github.com/runnel-io/runnel/internal/exec/runtimes"
 )
 
 func newFunctionInstallSDK(std cli.Stdio) *cobra.Command {

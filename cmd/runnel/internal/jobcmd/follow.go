@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/domain/awsjson"
+	"github.com/runnel-io/runnel/internal/aws/awsjson"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 

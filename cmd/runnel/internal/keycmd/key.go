@@ -12,7 +12,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 )
 
 var keys = remote.Resource{ListHint: `Run "runnel key list" to list the access keys.`}

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/domain/cert"
+	"github.com/runnel-io/runnel/internal/host/cert"
 )
 
 // authorityLife is that of "runnel cert ca".

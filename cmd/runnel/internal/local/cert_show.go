@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/domain/cert"
+	"github.com/runnel-io/runnel/internal/host/cert"
 )
 
 // CertView is a certificate as --output json shows it.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/domain/config"
-	"github.com/runnel-io/runnel/internal/domain/parts"
+	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/core/parts"
 )
 
 // addPart adds --part. Both numbers stay 0 if it is not given.

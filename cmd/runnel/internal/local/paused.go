@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/node/recovery"
 )
 

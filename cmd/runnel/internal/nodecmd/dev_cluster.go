@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/observe"
 )

@@ -14,10 +14,10 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/functionzip"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/lib/termsafe"
-	"github.com/runnel-io/runnel/internal/service/stacksvc/stackfile"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/stacksvc/stackfile"
 )
 
 const (

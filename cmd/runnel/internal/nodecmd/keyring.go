@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/keyring"
 )
 

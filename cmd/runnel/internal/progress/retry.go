@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/domain/caps"
+	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/stream"
 )
 

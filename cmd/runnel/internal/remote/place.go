@@ -7,8 +7,8 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/domain/config"
-	"github.com/runnel-io/runnel/internal/domain/mirror"
+	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 

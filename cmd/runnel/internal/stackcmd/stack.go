@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/lib/termsafe"
-	"github.com/runnel-io/runnel/internal/service/stacksvc/stackfile"
+	"github.com/runnel-io/runnel/service/stacksvc/stackfile"
 )
 
 // New returns "runnel stack".

@@ -16,7 +16,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/credentials"
 
-	"github.com/runnel-io/runnel/internal/domain/awsjson"
+	"github.com/runnel-io/runnel/internal/aws/awsjson"
 	"github.com/runnel-io/runnel/internal/lib/matroska"
 	mk "github.com/runnel-io/runnel/internal/testkit/mkvtest"
 )

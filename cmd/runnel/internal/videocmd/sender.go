@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/awsjson"
+	"github.com/runnel-io/runnel/internal/aws/awsjson"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
-	"github.com/runnel-io/runnel/internal/domain/awsjson"
-	"github.com/runnel-io/runnel/internal/domain/config"
+	"github.com/runnel-io/runnel/internal/aws/awsjson"
+	"github.com/runnel-io/runnel/internal/config"
 )
 
 // New returns "runnel video".

@@ -14,7 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/bench/load"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/domain/recordgen"
+	"github.com/runnel-io/runnel/internal/recordgen"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -7,13 +7,13 @@ import (
 	"maps"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/health"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/service/bucketclaim"
-	"github.com/runnel-io/runnel/internal/service/jobs"
-	"github.com/runnel-io/runnel/internal/service/restorehold"
+	"github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/registry"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
+	"github.com/runnel-io/runnel/service/internal/jobs"
+	"github.com/runnel-io/runnel/service/internal/restorehold"
 )
 
 var errSuperseded = errors.New("the lifecycle rules have changed")

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/unkept"
-	"github.com/runnel-io/runnel/internal/service/bucketclaim"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/internal/aws/unkept"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
 )
 
 // UpdateSettings changes the settings of a bucket. change may be called several times.

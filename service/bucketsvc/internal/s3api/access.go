@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/auth/policy"
-	"github.com/runnel-io/runnel/internal/service/bucketclaim"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
 )
 
 const maxPolicy = 20 << 10

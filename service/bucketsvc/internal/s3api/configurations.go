@@ -1,6 +1,6 @@
 package s3api
 
-import "github.com/runnel-io/runnel/internal/service/bucketclaim"
+import "github.com/runnel-io/runnel/service/internal/bucketclaim"
 
 const ownerEnforced = "BucketOwnerEnforced"
 

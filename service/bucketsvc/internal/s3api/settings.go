@@ -7,13 +7,13 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/api/awsapi"
-	"github.com/runnel-io/runnel/internal/domain/deny"
-	"github.com/runnel-io/runnel/internal/domain/unkept"
-	"github.com/runnel-io/runnel/internal/service/bucketclaim"
-	"github.com/runnel-io/runnel/internal/service/formatgate"
-	"github.com/runnel-io/runnel/internal/service/restorehold"
+	"github.com/runnel-io/runnel/auth/deny"
+	"github.com/runnel-io/runnel/internal/aws/unkept"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/lifecycle"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/registry"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
+	"github.com/runnel-io/runnel/service/internal/formatgate"
+	"github.com/runnel-io/runnel/service/internal/restorehold"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/unkept"
-	"github.com/runnel-io/runnel/internal/service/bucketclaim"
+	"github.com/runnel-io/runnel/internal/aws/unkept"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
 )
 
 const (

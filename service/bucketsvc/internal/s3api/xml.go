@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
 

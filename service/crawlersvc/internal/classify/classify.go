@@ -12,9 +12,9 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog/infer"
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 	"github.com/runnel-io/runnel/internal/lib/textfile"
-	"github.com/runnel-io/runnel/internal/service/textprep"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 
 // SampleBytes is how much of a file's text is read, unless its first JSON record is longer.

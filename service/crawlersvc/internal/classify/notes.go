@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/internal/service/textprep"
+	"github.com/runnel-io/runnel/internal/lake/hive"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 
 // Note is a warning about rows of a file that may not be data.

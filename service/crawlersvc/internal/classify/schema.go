@@ -9,9 +9,9 @@ import (
 	"unicode"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/domain/crawler"
-	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/internal/service/textprep"
+	"github.com/runnel-io/runnel/internal/lake/crawler"
+	"github.com/runnel-io/runnel/internal/lake/hive"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 
 // The formats, as Glue's table parameter "classification" names them.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/internal/service/textprep"
+	"github.com/runnel-io/runnel/internal/lake/hive"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 
 // maxJSONFields is the size beyond which the keys of a JSON object are taken for data, as in package infer.

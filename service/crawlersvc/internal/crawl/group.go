@@ -14,8 +14,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/service/lake"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/classify"
+	"github.com/runnel-io/runnel/service/internal/lake"
 )
 
 const maxKeys = 100

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/domain/crawler"
-	"github.com/runnel-io/runnel/internal/domain/memory"
-	"github.com/runnel-io/runnel/internal/service/lake"
+	"github.com/runnel-io/runnel/internal/host/memory"
+	"github.com/runnel-io/runnel/internal/lake/crawler"
 	"github.com/runnel-io/runnel/service/crawlersvc/internal/classify"
+	"github.com/runnel-io/runnel/service/internal/lake"
 )
 
 // A file's name selects its content. test/clients/test_crawlers.py covers the changes to the catalog.

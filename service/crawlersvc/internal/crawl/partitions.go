@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/domain/crawler"
-	"github.com/runnel-io/runnel/internal/service/lake"
+	"github.com/runnel-io/runnel/internal/lake/crawler"
+	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
 )
 

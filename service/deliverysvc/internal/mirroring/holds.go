@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/domain/mirror"
-	"github.com/runnel-io/runnel/internal/service/mirrored"
+	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/service/internal/mirrored"
 	"github.com/runnel-io/runnel/stream"
 )
 

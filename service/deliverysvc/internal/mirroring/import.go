@@ -10,10 +10,10 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/domain/intent"
-	"github.com/runnel-io/runnel/internal/domain/tags"
+	"github.com/runnel-io/runnel/internal/aws/tags"
+	"github.com/runnel-io/runnel/internal/core/intent"
 	"github.com/runnel-io/runnel/internal/lib/retry"
-	"github.com/runnel-io/runnel/internal/service/mirrored"
+	"github.com/runnel-io/runnel/service/internal/mirrored"
 	"github.com/runnel-io/runnel/stream"
 )
 

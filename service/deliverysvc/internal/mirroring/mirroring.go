@@ -8,9 +8,9 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
-	"github.com/runnel-io/runnel/internal/domain/mirror"
-	"github.com/runnel-io/runnel/internal/service/mirrored"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/mirrored"
 	"github.com/runnel-io/runnel/stream"
 )
 

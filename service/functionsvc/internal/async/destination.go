@@ -13,11 +13,11 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/messaging"
-	"github.com/runnel-io/runnel/internal/domain/principal"
-	"github.com/runnel-io/runnel/internal/service/lake"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/internal/aws/messaging"
+	"github.com/runnel-io/runnel/internal/aws/principal"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
+	"github.com/runnel-io/runnel/service/internal/lake"
 )
 
 // maxChain limits the invocations that one event causes through destinations, which may form a loop.

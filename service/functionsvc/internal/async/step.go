@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi"
-	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/internal/lib/retry"
-	"github.com/runnel-io/runnel/internal/service/kvdoc"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
+	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/internal/lib/wake"
-	"github.com/runnel-io/runnel/internal/service/jobs"
-	"github.com/runnel-io/runnel/internal/service/kvdoc"
-	"github.com/runnel-io/runnel/internal/service/restorehold"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/jobs"
+	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/service/internal/restorehold"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/runnel-io/runnel/internal/domain/caps"
-	"github.com/runnel-io/runnel/internal/domain/messaging"
-	"github.com/runnel-io/runnel/internal/domain/principal"
+	"github.com/runnel-io/runnel/internal/aws/messaging"
+	"github.com/runnel-io/runnel/internal/aws/principal"
+	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/spool"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"

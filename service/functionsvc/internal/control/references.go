@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/deny"
-	"github.com/runnel-io/runnel/internal/domain/logsink"
-	"github.com/runnel-io/runnel/internal/domain/principal"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/auth/deny"
+	"github.com/runnel-io/runnel/internal/aws/logsink"
+	"github.com/runnel-io/runnel/internal/aws/principal"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 

@@ -3,7 +3,7 @@ package invoker
 import (
 	"sync"
 
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 

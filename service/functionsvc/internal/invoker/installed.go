@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
-	"github.com/runnel-io/runnel/internal/domain/logsink"
-	"github.com/runnel-io/runnel/internal/domain/procpool"
+	"github.com/runnel-io/runnel/internal/aws/logsink"
+	"github.com/runnel-io/runnel/internal/exec/procpool"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/delivery/processing"
-	"github.com/runnel-io/runnel/internal/domain/memory"
-	"github.com/runnel-io/runnel/internal/domain/procpool"
-	"github.com/runnel-io/runnel/internal/service/testbroker"
+	"github.com/runnel-io/runnel/internal/exec/procpool"
+	"github.com/runnel-io/runnel/internal/host/memory"
+	"github.com/runnel-io/runnel/internal/testkit/testbroker"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/logs"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"

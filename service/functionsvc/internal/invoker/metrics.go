@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/runnel-io/runnel/internal/domain/procpool"
+	"github.com/runnel-io/runnel/internal/exec/procpool"
 	"github.com/runnel-io/runnel/internal/lib/metric"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/service/metricsvc"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/domain/logsink"
+	"github.com/runnel-io/runnel/internal/aws/logsink"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -7,8 +7,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/principal"
-	"github.com/runnel-io/runnel/internal/domain/procpool"
+	"github.com/runnel-io/runnel/internal/aws/principal"
+	"github.com/runnel-io/runnel/internal/exec/procpool"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/archive"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/internal/lib/sorting"
-	"github.com/runnel-io/runnel/internal/service/fanout"
+	"github.com/runnel-io/runnel/service/internal/fanout"
 )
 
 const (

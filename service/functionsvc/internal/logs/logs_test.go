@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/logsink"
+	"github.com/runnel-io/runnel/internal/aws/logsink"
 	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 )
 

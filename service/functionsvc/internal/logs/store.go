@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/logsink"
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/aws/logsink"
+	"github.com/runnel-io/runnel/internal/host/memory"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 

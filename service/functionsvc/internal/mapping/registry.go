@@ -12,13 +12,13 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/unkept"
-	"github.com/runnel-io/runnel/internal/service/kvdoc"
-	"github.com/runnel-io/runnel/internal/service/lake"
-	"github.com/runnel-io/runnel/internal/service/resource"
+	"github.com/runnel-io/runnel/internal/aws/unkept"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
+	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/service/internal/lake"
+	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 

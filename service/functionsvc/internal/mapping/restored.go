@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/runnel-io/runnel/internal/domain/health"
-	"github.com/runnel-io/runnel/internal/service/kvdoc"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -8,13 +8,13 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/deny"
-	"github.com/runnel-io/runnel/internal/domain/messaging"
-	"github.com/runnel-io/runnel/internal/domain/principal"
-	"github.com/runnel-io/runnel/internal/domain/unkept"
-	"github.com/runnel-io/runnel/internal/service/lake"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/auth/deny"
+	"github.com/runnel-io/runnel/internal/aws/messaging"
+	"github.com/runnel-io/runnel/internal/aws/principal"
+	"github.com/runnel-io/runnel/internal/aws/unkept"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
+	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
 )
 

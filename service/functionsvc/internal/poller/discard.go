@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/runnel-io/runnel/internal/domain/messaging"
+	"github.com/runnel-io/runnel/internal/aws/messaging"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/mirror"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/stream"

@@ -13,7 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/lib/retry"
-	"github.com/runnel-io/runnel/internal/service/testbroker"
+	"github.com/runnel-io/runnel/internal/testkit/testbroker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/stream"

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/mirror"
-	"github.com/runnel-io/runnel/internal/service/mirrored"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
+	"github.com/runnel-io/runnel/service/internal/mirrored"
 )
 
 const (

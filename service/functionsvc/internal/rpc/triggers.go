@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"

@@ -5,7 +5,7 @@ import (
 	"context"
 	"os"
 
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 )
 
 // Dir is the directory whose disk holds the files. "" is the system's temporary directory.

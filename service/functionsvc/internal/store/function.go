@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/principal"
+	"github.com/runnel-io/runnel/internal/aws/principal"
 )
 
 // Function is the definition of an uploaded function, or of one of its versions.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/service/resource"
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/tags"
-	"github.com/runnel-io/runnel/internal/service/formatgate"
-	"github.com/runnel-io/runnel/internal/service/kvdoc"
-	"github.com/runnel-io/runnel/internal/service/resource"
+	"github.com/runnel-io/runnel/internal/aws/tags"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/formatgate"
+	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/runnel-io/runnel/internal/service/kvdoc"
-	"github.com/runnel-io/runnel/internal/service/resource"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/kvdoc"
+	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/stream"
 )
 

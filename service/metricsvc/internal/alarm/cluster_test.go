@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/service/awscall"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/awscall"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/service/resource"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"
 )
 

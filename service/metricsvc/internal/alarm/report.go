@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/runnel-io/runnel/internal/domain/unkept"
+	"github.com/runnel-io/runnel/internal/aws/unkept"
 	"github.com/runnel-io/runnel/internal/lib/metric"
 )
 

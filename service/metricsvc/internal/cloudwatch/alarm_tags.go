@@ -5,9 +5,9 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
-	"github.com/runnel-io/runnel/internal/domain/tags"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/internal/aws/tags"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/alarm"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
 	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/alarm"
 	"github.com/runnel-io/runnel/service/metricsvc/internal/series"

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/service/kvdoc"
+	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -18,8 +18,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
+	"github.com/runnel-io/runnel/internal/lake/duckdbcli"
 )
 
 // Config holds the limits of each session. Zero values select the defaults.

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/memory"
-	"github.com/runnel-io/runnel/internal/domain/sandbox"
+	"github.com/runnel-io/runnel/internal/exec/sandbox"
+	"github.com/runnel-io/runnel/internal/host/memory"
 )
 
 const (

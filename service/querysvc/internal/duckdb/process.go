@@ -12,8 +12,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/runnel-io/runnel/internal/domain/sandbox"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/exec/sandbox"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 )
 
 // process is a DuckDB that reads commands from a pipe. It exits at the first error, so a failed

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
+	"github.com/runnel-io/runnel/internal/lake/duckdbcli"
 )
 
 // Session holds the processes and the scratch directory of one statement. Dir and Alias are safe

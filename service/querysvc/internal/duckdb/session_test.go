@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
+	"github.com/runnel-io/runnel/internal/lake/duckdbcli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 

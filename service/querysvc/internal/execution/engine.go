@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/service/formatgate"
+	"github.com/runnel-io/runnel/service/internal/formatgate"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
 	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"
 	"github.com/runnel-io/runnel/stream"

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/service/kvdoc"
 	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/lib/lists"
-	"github.com/runnel-io/runnel/internal/service/kvdoc"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/kvdoc"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/service/lake"
+	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/stream"
 )
 

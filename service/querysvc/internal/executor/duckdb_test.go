@@ -17,8 +17,8 @@ import (
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/packing"
-	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
-	"github.com/runnel-io/runnel/internal/service/testbroker"
+	"github.com/runnel-io/runnel/internal/lake/duckdbcli"
+	"github.com/runnel-io/runnel/internal/testkit/testbroker"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 )

@@ -12,10 +12,10 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"github.com/runnel-io/runnel/internal/service/lake"
-	"github.com/runnel-io/runnel/internal/service/testbroker"
+	"github.com/runnel-io/runnel/internal/testkit/testbroker"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/catalogsvc"
+	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/internal/service/icebergtable"
+	"github.com/runnel-io/runnel/internal/lake/hive"
+	"github.com/runnel-io/runnel/service/internal/icebergtable"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 )
 

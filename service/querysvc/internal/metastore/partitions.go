@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/domain/partkey"
+	"github.com/runnel-io/runnel/internal/lake/partkey"
 	"github.com/runnel-io/runnel/internal/lib/lists"
-	"github.com/runnel-io/runnel/internal/service/lake"
+	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
 	"github.com/runnel-io/runnel/stream"

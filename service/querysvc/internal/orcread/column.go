@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 	"github.com/runnel-io/runnel/internal/lib/lists"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/convert/orc"
 	"github.com/runnel-io/runnel/delivery/convert/parquet"
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 )
 
 // The tests of package scan check the values in testdata.

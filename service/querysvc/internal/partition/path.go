@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/domain/partkey"
+	"github.com/runnel-io/runnel/internal/lake/partkey"
 )
 
 // Null is the partition value that Hive uses for NULL.

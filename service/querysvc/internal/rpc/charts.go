@@ -5,9 +5,9 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/internal/lib/lists"
-	"github.com/runnel-io/runnel/internal/service/warehouse"
-	"github.com/runnel-io/runnel/internal/service/warehouse/redshiftsql"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service/internal/warehouse"
+	"github.com/runnel-io/runnel/service/internal/warehouse/redshiftsql"
 	"github.com/runnel-io/runnel/service/querysvc/internal/charts"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
 )

@@ -7,8 +7,8 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/internal/service/warehouse"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service/internal/warehouse"
 	"github.com/runnel-io/runnel/service/querysvc/internal/charts"
 	"github.com/runnel-io/runnel/service/querysvc/internal/execution"
 	"github.com/runnel-io/runnel/service/querysvc/internal/workgroup"

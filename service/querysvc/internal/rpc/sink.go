@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service/querysvc/internal/execution"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
-	"github.com/runnel-io/runnel/internal/service/warehouse"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service/internal/warehouse"
 )
 
 func inWarehouse(req any) bool {

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/warehouses"
-	"github.com/runnel-io/runnel/internal/service/warehouse"
+	"github.com/runnel-io/runnel/internal/lake/warehouses"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service/internal/warehouse"
 )
 
 func TestScriptsOfChartsOnlyRead(t *testing.T) {

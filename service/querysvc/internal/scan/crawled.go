@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/internal/service/textprep"
+	"github.com/runnel-io/runnel/internal/lake/hive"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 
 // A crawler saw only the beginning of a file, or nothing of a newer one. The functions in this file read

@@ -16,7 +16,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth/recent"
 	"github.com/runnel-io/runnel/internal/lib/textfile"
-	"github.com/runnel-io/runnel/internal/service/textprep"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
 )
 

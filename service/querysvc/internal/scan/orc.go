@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/delivery/convert/parquet"
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 	"github.com/runnel-io/runnel/service/querysvc/internal/orcread"
 	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
 )

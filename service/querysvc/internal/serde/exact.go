@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/hive"
-	"github.com/runnel-io/runnel/internal/service/textprep"
+	"github.com/runnel-io/runnel/internal/lake/hive"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 
 // These expressions accept what the crawler takes for a number, and what its type keeps unchanged. DuckDB's

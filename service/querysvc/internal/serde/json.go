@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/runnel-io/runnel/internal/domain/hive"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 )
 

@@ -15,9 +15,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/catalog/infer"
-	"github.com/runnel-io/runnel/internal/service/shardscan"
-	"github.com/runnel-io/runnel/internal/service/textprep"
-	"github.com/runnel-io/runnel/internal/service/unpack"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
+	"github.com/runnel-io/runnel/service/internal/textprep"
+	"github.com/runnel-io/runnel/service/internal/unpack"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/service/querysvc/internal/scan"
 	"github.com/runnel-io/runnel/stream"

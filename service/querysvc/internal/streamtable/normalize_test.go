@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/catalog/infer"
-	"github.com/runnel-io/runnel/internal/service/shardscan"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/stream"
 )
 

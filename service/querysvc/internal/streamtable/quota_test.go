@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/internal/service/shardscan"
-	"github.com/runnel-io/runnel/internal/service/testbroker"
+	"github.com/runnel-io/runnel/internal/testkit/testbroker"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 )
 
 func TestQueriesUseNoReadQuota(t *testing.T) {

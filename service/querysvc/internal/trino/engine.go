@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/domain/trinoclient"
-	"github.com/runnel-io/runnel/internal/service/lake"
+	"github.com/runnel-io/runnel/internal/lake/trinoclient"
+	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"
 	"github.com/runnel-io/runnel/service/querysvc/internal/metastore"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/domain/trinoclient"
+	"github.com/runnel-io/runnel/internal/lake/trinoclient"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/sqltype"
 	"github.com/runnel-io/runnel/service/querysvc/internal/executor"

@@ -16,7 +16,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/service/jobs"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 	"github.com/runnel-io/runnel/stream"
 )

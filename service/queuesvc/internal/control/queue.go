@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 	"github.com/runnel-io/runnel/stream"
 )

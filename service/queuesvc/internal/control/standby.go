@@ -9,7 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth/policy"
 	"github.com/runnel-io/runnel/internal/lib/retry"
-	"github.com/runnel-io/runnel/internal/service/mirrored"
+	"github.com/runnel-io/runnel/service/internal/mirrored"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 	"github.com/runnel-io/runnel/stream"
 )

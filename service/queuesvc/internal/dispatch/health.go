@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 )
 

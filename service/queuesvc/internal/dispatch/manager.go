@@ -10,10 +10,10 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/internal/lib/lists"
-	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/feed"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 	"github.com/runnel-io/runnel/stream"

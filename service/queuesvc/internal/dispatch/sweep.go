@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/service/jobs"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/ledger"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -3,7 +3,7 @@ package feed
 import (
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/supervise"
+	"github.com/runnel-io/runnel/internal/host/supervise"
 )
 
 // reserveRead reserves memory for the result of one read. The caller holds f.mu.

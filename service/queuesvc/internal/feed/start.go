@@ -9,9 +9,9 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/spans"
+	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/internal/lib/varint"
-	"github.com/runnel-io/runnel/internal/service/shardscan"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -2,7 +2,7 @@ package kinesisapi
 
 import (
 	"github.com/runnel-io/runnel/api/awsapi/shape"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
 )
 

@@ -13,8 +13,8 @@
 package app
 
 import (
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/service/rolebind"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/service/internal/rolebind"
 	"github.com/runnel-io/runnel/stream"
 )
 

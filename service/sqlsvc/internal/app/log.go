@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/logsink"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/internal/aws/logsink"
 )
 
 // LogNames returns the log group and log stream of the logging option, which are used in the

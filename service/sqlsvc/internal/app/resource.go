@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/delivery/processing"
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
 	"github.com/runnel-io/runnel/stream"
 )
 

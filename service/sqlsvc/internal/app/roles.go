@@ -3,8 +3,8 @@ package app
 import (
 	"cmp"
 
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/service/rolebind"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/service/internal/rolebind"
 )
 
 // ServicePrincipal is the service that the roles of an application must trust.

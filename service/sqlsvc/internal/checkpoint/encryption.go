@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/kv"
 )

@@ -7,9 +7,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/envelope"
-	"github.com/runnel-io/runnel/internal/service/jobs"
+	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/kv"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 )
 
 const (

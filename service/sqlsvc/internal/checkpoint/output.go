@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )

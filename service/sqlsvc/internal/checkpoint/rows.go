@@ -9,7 +9,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/tags"
+	"github.com/runnel-io/runnel/internal/aws/tags"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 )
 

@@ -1,7 +1,7 @@
 package engine
 
 import (
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/operator"
 	"github.com/runnel-io/runnel/stream"
 )

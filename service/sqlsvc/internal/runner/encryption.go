@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/lib/retry"
-	"github.com/runnel-io/runnel/internal/service/jobs"
+	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 	"github.com/runnel-io/runnel/stream"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/runnel-io/runnel/internal/domain/caps"
+	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
 )

@@ -3,7 +3,7 @@ package runner
 import (
 	"context"
 
-	"github.com/runnel-io/runnel/internal/service/rolebind"
+	"github.com/runnel-io/runnel/service/internal/rolebind"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 )
 
 // shortage ends a session whose memory is temporarily in other use. Unlike a failure, it does not stop

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/memory"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 )
 

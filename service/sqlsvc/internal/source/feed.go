@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/runnel-io/runnel/internal/domain/envelope"
-	"github.com/runnel-io/runnel/internal/domain/mirror"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/service/shardscan"
+	"github.com/runnel-io/runnel/internal/aws/envelope"
+	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/internal/host/supervise"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/format"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/value"

@@ -3,7 +3,7 @@ package dynamodb
 import (
 	"cmp"
 
-	"github.com/runnel-io/runnel/internal/domain/deny"
+	"github.com/runnel-io/runnel/auth/deny"
 )
 
 // authorizeCapture returns an error unless the caller may send a table's changes to a stream. Change

@@ -5,9 +5,9 @@ import (
 	"context"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
-	"github.com/runnel-io/runnel/internal/domain/unkept"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/internal/aws/unkept"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
-	"github.com/runnel-io/runnel/internal/domain/shapes"
+	"github.com/runnel-io/runnel/api/awsapi/shapes"
 )
 
 func mapOf(key, element *shape.Shape) *shape.Shape {

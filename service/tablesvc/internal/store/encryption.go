@@ -9,8 +9,8 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/envelope"
-	"github.com/runnel-io/runnel/internal/domain/keyname"
+	"github.com/runnel-io/runnel/internal/aws/envelope"
+	"github.com/runnel-io/runnel/internal/core/keyname"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"

@@ -4,7 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 
-	"github.com/runnel-io/runnel/internal/domain/envelope"
+	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/internal/lib/varint"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/attr"

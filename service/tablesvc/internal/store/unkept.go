@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/runnel-io/runnel/internal/domain/awsarn"
-	"github.com/runnel-io/runnel/internal/domain/unkept"
+	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/internal/aws/unkept"
 	"github.com/runnel-io/runnel/kv"
 )
 

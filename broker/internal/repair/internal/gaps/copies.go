@@ -8,7 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/shardlog"
-	"github.com/runnel-io/runnel/internal/domain/mirror"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 )
 
 // neighborTimeout bounds the reads for one report. A neighbor of a gap may be waiting for repair itself.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/runnel-io/runnel/internal/domain/damage"
+	"github.com/runnel-io/runnel/internal/core/damage"
 )
 
 func TestManyGapsOfOneStreamHideNoOther(t *testing.T) {

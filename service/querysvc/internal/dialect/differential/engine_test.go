@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/duckdbcli"
+	"github.com/runnel-io/runnel/internal/lake/duckdbcli"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/compile"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/library"

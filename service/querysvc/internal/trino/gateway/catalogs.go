@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/domain/trinoclient"
+	"github.com/runnel-io/runnel/internal/lake/trinoclient"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -21,9 +21,9 @@ import (
 	"github.com/runnel-io/runnel/auth/recent"
 	"github.com/runnel-io/runnel/auth/sigv4"
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/domain/supervise"
-	"github.com/runnel-io/runnel/internal/domain/trinoclient"
-	"github.com/runnel-io/runnel/internal/service/awscall"
+	"github.com/runnel-io/runnel/internal/host/supervise"
+	"github.com/runnel-io/runnel/internal/lake/trinoclient"
+	"github.com/runnel-io/runnel/service/internal/awscall"
 	"github.com/runnel-io/runnel/service/querysvc/internal/trino/textobject"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/auth/sigv4"
-	"github.com/runnel-io/runnel/internal/service/awscall"
+	"github.com/runnel-io/runnel/service/internal/awscall"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/stream"
 )

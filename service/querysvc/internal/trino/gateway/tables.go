@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/catalog"
-	"github.com/runnel-io/runnel/internal/service/lake"
+	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
 	"github.com/runnel-io/runnel/service/querysvc/internal/serde"

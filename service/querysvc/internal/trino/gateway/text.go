@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/runnel-io/runnel/internal/service/lake"
+	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/trino/textobject"
 	"github.com/runnel-io/runnel/stream"
 )

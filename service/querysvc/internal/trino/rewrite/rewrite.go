@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/runnel-io/runnel/internal/domain/trinoclient"
+	"github.com/runnel-io/runnel/internal/lake/trinoclient"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/syntax"
 	"github.com/runnel-io/runnel/stream"

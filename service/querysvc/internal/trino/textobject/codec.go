@@ -8,7 +8,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"github.com/runnel-io/runnel/internal/service/textprep"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 
 const blockBytes = 32 << 10

@@ -16,7 +16,7 @@ import (
 	"path"
 
 	"github.com/runnel-io/runnel/internal/lib/textfile"
-	"github.com/runnel-io/runnel/internal/service/textprep"
+	"github.com/runnel-io/runnel/service/internal/textprep"
 )
 
 // Format says what the objects of a folder hold.

@@ -1,0 +1,38 @@
+package fanout
+
+import (
+	"os"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/testkit/testbroker"
+)
+
+func TestAskIsConcurrentAndKeepsTheOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		got := Ask(t.Context(), []string{"3s", "down", "1s"}, func(node string) (time.Duration, error) {
+			d, err := time.ParseDuration(node)
+			if err != nil {
+				return 0, os.ErrDeadlineExceeded
+			}
+			time.Sleep(d)
+			return d, nil
+		})
+		want := []Result[time.Duration]{{"3s", 3 * time.Second, nil}, {"down", 0, os.ErrDeadlineExceeded}, {"1s", time.Second, nil}}
+		if !slices.Equal(got, want) || time.Since(began) != 3*time.Second {
+			t.Errorf("after %v: %v", time.Since(began), got)
+		}
+	})
+}
+
+func TestSingleNodeIsListedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testbroker.Start(t).Broker.Cluster()
+		if got := Nodes(c); !slices.Equal(got, []string{c.NodeID()}) {
+			t.Errorf("got %q", got)
+		}
+	})
+}

@@ -1,0 +1,70 @@
+package planner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/host/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/connect"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/definition"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/leases"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/status"
+)
+
+const leaseInterval = 10 * time.Second
+
+func (p *planner) followLeases(ctx context.Context) {
+	for pause := retryInterval; retry.Sleep(ctx, pause); pause = leaseInterval {
+		_, _ = p.CopyLeases(ctx, p.current(), p.source) // the status shows its errors
+	}
+}
+
+// CopyLeases copies each of a mirror's lease tables, and returns the results in their order. The error
+// is the first that leaves an application without its checkpoints.
+func (ps *Planners) CopyLeases(ctx context.Context, m *definition.Mirror, source *connect.Source) (all []status.LeaseTable, failure error) {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	for _, table := range m.Spec.LeaseTables {
+		result, err := ps.copyTable(ctx, m, source, table)
+		t := status.LeaseTable{Leases: result.Leases, HeldBack: result.HeldBack, CopiedMs: ps.env.Now().UnixMilli()}
+		if err != nil {
+			t = status.LeaseTable{Problem: definition.Text(err)}
+		}
+		all = append(all, t)
+		ps.board.EditPlan(m, func(p *status.Plan) {
+			if last := p.Leases[table]; err != nil {
+				t.Leases, t.HeldBack, t.CopiedMs = last.Leases, last.HeldBack, last.CopiedMs
+			}
+			p.Leases[table] = t
+		})
+		if failure == nil && err != nil && !errors.Is(err, leases.ErrMoved) {
+			failure = err
+		}
+	}
+	return all, failure
+}
+
+func (ps *Planners) copyTable(ctx context.Context, m *definition.Mirror, source *connect.Source, table string) (leases.Result, error) {
+	cfg := leases.Config{
+		Mirror: m.ID, Table: table, Endpoint: cmp.Or(m.Spec.LeaseEndpoint, leases.EndpointFor(m.Spec.From)), Region: m.Spec.SourceRegion,
+		HTTP: source.HTTP, Credentials: source.Credentials, Local: ps.env.AWS.As(supervise.Mirrors, m.Owner.Caller(m.Spec.Realm())),
+	}
+	for _, st := range m.Streams {
+		if st.Stop != nil && ps.store.Copy(m, st.Name) == nil {
+			continue
+		}
+		local, err := ps.env.Broker.Mirrors().Describe(ctx, ps.store.LocalName(m, st.Name))
+		if err != nil {
+			return leases.Result{}, err
+		}
+		progress, err := ps.env.Broker.Mirrors().Progress(ctx, st.Copy)
+		if err != nil {
+			return leases.Result{}, err
+		}
+		cfg.Streams = append(cfg.Streams, leases.Stream{Name: st.Name, Shards: local.Shards, Progress: progress})
+	}
+	return leases.Copy(ctx, cfg)
+}
