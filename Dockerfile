@@ -9,8 +9,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG VERSION=unknown
-RUN flags=$(grep ^- cmd/runnel/gcflags.txt) && \
-    CGO_ENABLED=0 go build -buildvcs=false -trimpath -tags grpcnotrace $flags -ldflags "-s -w -funcalign=16 -X main.version=$VERSION" -o /out/runnel ./cmd/runnel && mkdir -p /out/own
+RUN CGO_ENABLED=0 go build -buildvcs=false -trimpath -tags grpcnotrace -ldflags "-s -w -X main.version=$VERSION" -o /out/runnel ./cmd/runnel && mkdir -p /out/own
 
 FROM scratch
 COPY --from=build /out/runnel /runnel

@@ -3,7 +3,7 @@
 
 GO       ?= go
 VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-LDFLAGS  := -s -w -funcalign=16 -X main.version=$(VERSION)
+LDFLAGS  := -s -w -X main.version=$(VERSION)
 SHIPPED  := -trimpath -tags grpcnotrace # without pages about calls that nobody serves; they would make it 9 MiB larger
 TOOLS    := $(CURDIR)/bin/tools
 ISOLATED := -exec $(CURDIR)/.ci/isolated
@@ -44,7 +44,7 @@ faults cluster growth bench-growth tier delivery sql-kills queue-kills trigger-k
 	growth figures bench-growth bench-sql bench-queue bench-mirror queue-kills trigger-kills query-kills video-kills bench-video bench-query bench-trino bench-jobs image-duckdb image dist test-package test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
 
 build: ## the one binary, as it ships
-	CGO_ENABLED=0 $(GO) build $(SHIPPED) $$(grep ^- cmd/runnel/gcflags.txt) -ldflags "$(LDFLAGS)" -o bin/runnel ./cmd/runnel
+	CGO_ENABLED=0 $(GO) build $(SHIPPED) -ldflags "$(LDFLAGS)" -o bin/runnel ./cmd/runnel
 
 run: build ## a node on localhost
 	bin/runnel dev

@@ -14,12 +14,12 @@ need() { # COMMAND PACKAGES...
 	command -v "$1" >/dev/null || { apt-get update -q && apt-get install -qy --no-install-recommends "${@:2}"; }
 }
 
-# toolchain makes the root of an image with Go, a shell, grep and the modules of go.mod.
+# toolchain makes the root of an image with Go, a shell and the modules of go.mod.
 toolchain() {
 	local root=$1 file
 	mkdir -p "$root"/{tmp,usr/local/go}
 	(cd "$(go env GOROOT)" && cp -r VERSION go.env bin lib pkg src "$root/usr/local/go")
-	for file in /bin/sh /bin/mkdir /bin/grep; do
+	for file in /bin/sh /bin/mkdir; do
 		# shellcheck disable=SC2046 # a name a word
 		cp -L --parents "$file" $(ldd "$file" | grep -o '/[^ ]*') "$root"
 	done

@@ -26,7 +26,7 @@ for tool in "$nfpm" "$sbom"; do
 done
 
 build() { # for the platform $1/$2 to $3
-	GOOS=$1 GOARCH=$2 go build -tags grpcnotrace $(grep ^- cmd/runnel/gcflags.txt) -ldflags "-s -w -funcalign=16 -X main.version=$version" -o "$3" ./cmd/runnel
+	GOOS=$1 GOARCH=$2 go build -tags grpcnotrace -ldflags "-s -w -X main.version=$version" -o "$3" ./cmd/runnel
 }
 
 stage=$(mktemp -d)
