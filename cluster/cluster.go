@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
-	"github.com/runnel-io/runnel/cluster/internal/freshness"
-	"github.com/runnel-io/runnel/cluster/internal/tasks"
 	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/raftlog"
@@ -85,7 +83,7 @@ type Cluster struct {
 	metaReplica metadataReplica
 	rebuilding  atomic.Bool // see rebuildingKey
 	metaTenure  tenureTracker
-	metaAge     freshness.Tracker
+	metaAge     freshnessTracker
 	indexRounds indexRounds
 	clock       monotonicClock
 
@@ -106,7 +104,7 @@ type Cluster struct {
 
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
-	tasks  tasks.Set
+	tasks  taskSet
 }
 
 // New returns a Cluster that has opened nothing yet.
@@ -175,7 +173,7 @@ func (c *Cluster) Open(ctx context.Context) error {
 	if !c.Standalone() {
 		c.Go(func() { c.hostingLoop(c.ctx) })
 		c.Go(func() { c.announce(c.ctx) })
-		c.Go(func() { freshness.RefreshLoop(c.ctx, c.ReadBarrier) })
+		c.Go(func() { refreshLoop(c.ctx, c.ReadBarrier) })
 	}
 	return nil
 }

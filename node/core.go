@@ -8,12 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/node/internal/access"
-	"github.com/runnel-io/runnel/node/internal/balanceapi"
-	"github.com/runnel-io/runnel/node/internal/capsapi"
-	"github.com/runnel-io/runnel/node/internal/compressionapi"
-	"github.com/runnel-io/runnel/node/internal/doctorapi"
-	"github.com/runnel-io/runnel/node/internal/repairapi"
-	"github.com/runnel-io/runnel/node/internal/streamrestoreapi"
+	"github.com/runnel-io/runnel/node/internal/operatorapi"
 	"github.com/runnel-io/runnel/node/observe"
 	"github.com/runnel-io/runnel/service"
 )
@@ -49,21 +44,21 @@ func (c core) Register(r *service.Registry) error {
 	grpcapi.RegisterBackups(s, n.broker)
 	grpcapi.RegisterGroups(s, n.broker)
 	grpcapi.RegisterRegions(addressRegistrar{s, n.cfg.Broker.Advertised}, n.broker.FindName, n.guard(), home)
-	balanceapi.Register(r, n.broker)
-	capsapi.Register(r, n.broker, home)
-	compressionapi.Register(r, n.broker, home)
-	repairapi.Register(r, n.broker, home)
-	streamrestoreapi.Register(r, n.broker)
+	operatorapi.RegisterBalance(r, n.broker)
+	operatorapi.RegisterCaps(r, n.broker, home)
+	operatorapi.RegisterCompression(r, n.broker, home)
+	operatorapi.RegisterRepair(r, n.broker, home)
+	operatorapi.RegisterStreamRestore(r, n.broker)
 	service.ServeMetadata(n.broker)
 	grpcapi.RegisterKeys(s, access.KeyStore{Broker: n.broker}, grpcapi.KeysConfig{Home: home, AdmitPolicy: admitPolicy})
 	n.registerDisks()
-	doctorapi.Register(r, n.serviceEnv, c.vitals)
+	operatorapi.RegisterDoctor(r, n.serviceEnv, c.vitals)
 	return nil
 }
 
-func (c core) vitals() (doctorapi.Vitals, error) {
+func (c core) vitals() (operatorapi.Vitals, error) {
 	free, total, spare, err := c.n.store.Space()
-	return doctorapi.Vitals{
+	return operatorapi.Vitals{
 		Version: c.n.cfg.Version, FreeBytes: free, TotalBytes: total, SpareBytes: spare,
 		MeanSync: c.n.metrics.MeanSync(), Certificates: c.n.certificates(), Tier: c.n.tierReport(),
 	}, err

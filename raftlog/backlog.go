@@ -5,7 +5,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/runnel-io/runnel/raftlog/internal/idle"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 )
 
@@ -19,7 +18,7 @@ const maxUnapplied = 32 << 20
 // was, which only entries of another leader can cut off.
 type backlog struct {
 	*logstore.Log
-	pacer              *idle.Pacer // may be nil
+	pacer              *idlePacer // may be nil
 	committed, applied func() uint64
 	// fed is up to where the state machine has had entries; nil: nowhere. The library gets these only to send
 	// them, and the transport fills in the data of those that it does send.

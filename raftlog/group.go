@@ -14,7 +14,6 @@ import (
 
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/raftlog/entry"
-	"github.com/runnel-io/runnel/raftlog/internal/handover"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
 )
@@ -37,7 +36,7 @@ type Group struct {
 	started   atomic.Pointer[raft.Raft] // raft, for what it calls itself
 	work      inflight
 	follower  *follower
-	handover  handover.Gate
+	handover  handoverGate
 
 	receiving  atomic.Int32 // snapshots that come in, or wait to
 	damage     atomic.Pointer[error]

@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/runnel-io/runnel/raftlog/internal/hclogger"
-	"github.com/runnel-io/runnel/raftlog/internal/idle"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage"
@@ -140,7 +139,7 @@ func (g *Group) start() error {
 	}
 	t.leads, t.synced, t.fill, t.log = g.leadsIn, g.logs.Synced, g.logs.Fill, g.log
 	if g.id == MetadataGroup {
-		t.pacer = idle.NewPacer(commitTimeout)
+		t.pacer = newIdlePacer(commitTimeout)
 		g.backlog.pacer = t.pacer
 	}
 	r, err := newRaft(g.raftConfig(), g.fsm, g.backlog, g.snaps, t)

@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/runnel-io/runnel/internal/lib/planted"
-	"github.com/runnel-io/runnel/raftlog/internal/idle"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 )
 
@@ -22,7 +21,7 @@ type guarded struct {
 	inbox   *inbox
 	closing *sync.Once
 	peers   *progress
-	pacer   *idle.Pacer                                          // may be nil
+	pacer   *idlePacer                                           // may be nil
 	leads   func(term uint64) bool                               // nil: nothing is sent again
 	synced  func(index uint64) uint64                            // cuts an index to what is on disk here; nil: all is
 	fill    func(entries []*raft.Log, mostBytes int) []*raft.Log // see logstore.Log.Fill; nil: all are whole

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/api/awsapi/internal/stall"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/internal/host/memory"
 )
@@ -39,7 +38,6 @@ const (
 
 	// Each step of a body must arrive within bodyGrace and the time that bodyRate gives it.
 	bodyGrace = 10 * time.Second
-	bodyRate  = stall.Rate // bytes a second
 )
 
 // body is the memory of one request: its bytes and its values.
@@ -50,7 +48,7 @@ type body struct {
 	turn    *turn // of a large one
 	whole   bool  // it has come as it was sent
 	control *http.ResponseController
-	upload  *stall.Upload // while it arrives
+	upload  *upload // while it arrives
 }
 
 // bodies hands out memory for requests and bounds how much is out.
@@ -60,7 +58,7 @@ type bodies struct {
 	turns  *turns    // three quarters of the budget are for large bodies
 	pool   sync.Pool // of *body
 
-	uploads stall.Uploads
+	uploads uploads
 }
 
 func newBodies(budget *memory.Share) *bodies {

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-
-	"github.com/runnel-io/runnel/api/awsapi/internal/route"
 )
 
 // Check returns an error for each operation that has no access rule, lacks what its protocol needs,
@@ -64,7 +62,7 @@ func (a *api) identify(op *Operation) (string, error) {
 	case a.Protocol == Query:
 		return a.SigningName + " " + a.Version + " " + op.Name, nil
 	}
-	r, err := route.Parse(op.Route, op.RouteHeader)
+	r, err := parseRoute(op.Route, op.RouteHeader)
 	switch _, path, _ := strings.Cut(op.Route, " "); {
 	case err != nil:
 		return "", err

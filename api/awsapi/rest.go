@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/runnel-io/runnel/api/awsapi/internal/duplex"
 	"github.com/runnel-io/runnel/api/awsapi/internal/query"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/auth"
@@ -37,10 +36,10 @@ func (h *Handler) serveREST(a *answer, r *http.Request, op *operation, values []
 		req.free = func() { h.bodies.release(b, req.held) }
 		defer req.FreeBody()
 	} else if op.Duplex {
-		duplex.Enable(a.w, r)
+		enableDuplex(a.w, r)
 		defer func() {
 			if a.begun && !a.abort {
-				duplex.Drain(a.control, r)
+				drainDuplex(a.control, r)
 			}
 		}()
 	} else {

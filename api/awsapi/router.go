@@ -6,7 +6,6 @@ import (
 	"path"
 	"strings"
 
-	"github.com/runnel-io/runnel/api/awsapi/internal/route"
 	"github.com/runnel-io/runnel/auth/sigv4"
 	"github.com/runnel-io/runnel/internal/lib/sorting"
 )
@@ -25,7 +24,7 @@ type operation struct {
 	api    *api
 	action string // in policies
 	metric string // its name in metrics
-	route  route.Route
+	route  route
 }
 
 // router finds the operation of a request:
@@ -105,7 +104,7 @@ func (t *router) add(s Service) {
 		case s.Protocol == Query:
 			a.actions[o.Name] = op
 		default:
-			if op.route, err = route.Parse(o.Route, o.RouteHeader); err == nil {
+			if op.route, err = parseRoute(o.Route, o.RouteHeader); err == nil {
 				routes = append(routes, op)
 			}
 		}

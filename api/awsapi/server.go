@@ -4,8 +4,6 @@ import (
 	"log/slog"
 	"net/http"
 	"time"
-
-	"github.com/runnel-io/runnel/api/awsapi/internal/secure"
 )
 
 // NewServer returns a server for h that speaks HTTP/1.1 and, to clients that begin
@@ -19,8 +17,8 @@ func NewServer(h http.Handler, logger *slog.Logger) *http.Server {
 	protocols.SetHTTP1(true)
 	protocols.SetUnencryptedHTTP2(true)
 	return &http.Server{
-		Handler:           secure.Handler(h),
-		ConnContext:       secure.ConnContext,
+		Handler:           secureHandler(h),
+		ConnContext:       secureConnContext,
 		Protocols:         protocols,
 		ReadHeaderTimeout: 10 * time.Second,
 		IdleTimeout:       5 * time.Minute,

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 
-	"github.com/runnel-io/runnel/api/awsapi/internal/secure"
 	"github.com/runnel-io/runnel/internal/lib/reload"
 	"github.com/runnel-io/runnel/internal/lib/textfile"
 )
@@ -30,7 +29,7 @@ func (t TLS) Listen(l net.Listener, log *slog.Logger) (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	return secure.Listen(l, &tls.Config{
+	return listenSecure(l, &tls.Config{
 		MinVersion:     tls.VersionTLS12,
 		NextProtos:     []string{"h2", "http/1.1"},
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return files.Current(), nil },

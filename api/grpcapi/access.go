@@ -17,7 +17,6 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/tap"
 
-	"github.com/runnel-io/runnel/api/grpcapi/internal/connection"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -278,7 +277,7 @@ func (g *gate) operates(ctx context.Context, by *auth.Caller) bool {
 		by.User = info.State.VerifiedChains[0][0].Subject.CommonName
 		return true
 	}
-	from, isTCP := connection.TCPAddr(p.Addr)
+	from, isTCP := tcpAddr(p.Addr)
 	if !isTCP || g.cfg.NoLocalOperators {
 		return false
 	}

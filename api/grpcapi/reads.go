@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/runnel-io/runnel/api/grpcapi/internal/connection"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -73,7 +72,7 @@ func whenSent(ctx context.Context, l *loan) {
 // untilSent has a loan last until its answer is on the wire, which the function that it
 // returns tells, or the connection is closed. That of a client who takes too long is.
 func (l *loan) untilSent(ctx context.Context) (sent func()) {
-	c := connection.Of(ctx)
+	c := connectionOf(ctx)
 	if c == nil || l.returned() {
 		return l.back
 	}

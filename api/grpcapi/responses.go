@@ -8,7 +8,6 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/runnel-io/runnel/api/grpcapi/internal/encoded"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -111,5 +110,5 @@ func encodeResponse(ctx context.Context, resp proto.Message, l *loan) (mem.Buffe
 		return mem.SliceBuffer(data), nil
 	}
 	l.shrink(len(data))
-	return encoded.Buffer(data, l.untilSent(ctx)), nil
+	return encodedBuffer(data, l.untilSent(ctx)), nil
 }

@@ -9,9 +9,7 @@ import (
 	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
 
-	"github.com/runnel-io/runnel/api/grpcapi/internal/encoded"
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
-	"github.com/runnel-io/runnel/api/grpcapi/internal/oversize"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/host/tracing"
@@ -121,8 +119,8 @@ const (
 // speed and in bounded memory.
 func Options() []grpc.ServerOption {
 	return []grpc.ServerOption{
-		grpc.ForceServerCodecV2(encoded.Codec{CodecV2: oversize.Codec{CodecV2: wire.Codec()}}),
-		grpc.ChainUnaryInterceptor(oversize.Reject, sendReads),
+		grpc.ForceServerCodecV2(encodedCodec{CodecV2: oversizeCodec{CodecV2: wire.Codec()}}),
+		grpc.ChainUnaryInterceptor(rejectOversize, sendReads),
 		grpc.MaxRecvMsgSize(maxReceive),
 		grpc.InitialWindowSize(streamWindow),
 		grpc.InitialConnWindowSize(connWindow),

@@ -19,7 +19,7 @@ func (m *Machine) checkChannel(d *Delivery) *stream.Error {
 	}
 	for _, other := range m.deliveries { // one for each kind of destination
 		if other.Source == d.Source && stream.IsChannel(other.Name) && other.ToTable == d.ToTable {
-			return m.account().TooManyChannels(d.Source, d.ToTable)
+			return m.cfg.Account.tooManyChannels(d.Source, d.ToTable)
 		}
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/runnel-io/runnel/broker/metadata/internal/groupsets"
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/stream"
@@ -147,7 +146,7 @@ func FuzzRows(f *testing.F) {
 	s := &Stream{Name: "n", Status: Updating, Op: &Operation{Kind: OpReshard, Step: StepClose, First: 3, Count: 2}, ScaledMs: []int64{1}}
 	sh := &Shard{Parent: -1, Adjacent: -1, Phase: Open}
 	sys := system{groups: 2, ready: []bool{true, false}}
-	for _, b := range [][]byte{s.encode(), encodeShard(sh), sys.encode(), encodeTombstone(7), encodeGroupSets(groupsets.Sets{{Kind: 1, First: 1, Count: 2}})} {
+	for _, b := range [][]byte{s.encode(), encodeShard(sh), sys.encode(), encodeTombstone(7), encodeGroupSets(groupSets{{Kind: 1, First: 1, Count: 2}})} {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -100,15 +100,15 @@ func (m *Machine) createDelivery(c *CreateDelivery) *stream.Error {
 	case len(d.Definition) > MaxDefinitionBytes:
 		return stream.Errorf(stream.CodeInvalidArgument, "a delivery stream configuration is limited to %d bytes", MaxDefinitionBytes)
 	case m.deliveries[d.Name] != nil:
-		return m.account().DeliveryExists(d.Name)
+		return m.cfg.Account.deliveryExists(d.Name)
 	case c.Limit > 0 && m.likeDelivery(d.Name) >= int(c.Limit):
-		return m.account().TooManyDeliveries(d.Name, c.Limit)
+		return m.cfg.Account.tooManyDeliveries(d.Name, c.Limit)
 	}
 	if err := m.checkChannel(&d); err != nil {
 		return err
 	}
 	if d.Tags = withTags(nil, d.Tags...); len(d.Tags) > MaxTags {
-		return m.account().TooManyDeliveryTags(d.Name, MaxTags)
+		return m.cfg.Account.tooManyDeliveryTags(d.Name, MaxTags)
 	}
 	d.ID = uint64(m.sys.nextStream)
 	m.sys.nextStream++
@@ -123,9 +123,9 @@ func (m *Machine) updateDelivery(c *UpdateDelivery) *stream.Error {
 	case err != nil:
 		return err
 	case old.Status != DeliveryActive:
-		return m.account().DeliveryNotActive(old.Name, old.Status)
+		return m.cfg.Account.deliveryNotActive(old.Name, old.Status)
 	case old.Version != c.Version:
-		return m.account().OtherVersion(old.Name, old.Version, c.Version)
+		return m.cfg.Account.otherVersion(old.Name, old.Version, c.Version)
 	case len(c.Definition) > MaxDefinitionBytes:
 		return stream.Errorf(stream.CodeInvalidArgument, "a delivery stream configuration is limited to %d bytes", MaxDefinitionBytes)
 	}
@@ -173,7 +173,7 @@ func (m *Machine) tagDelivery(c *TagDelivery) *stream.Error {
 	}
 	d := *old
 	if d.Tags = withTags(withoutTags(old.Tags, c.Remove), c.Set...); len(d.Tags) > MaxTags {
-		return m.account().TooManyDeliveryTags(d.Name, MaxTags)
+		return m.cfg.Account.tooManyDeliveryTags(d.Name, MaxTags)
 	}
 	m.setDelivery(&d)
 	return nil

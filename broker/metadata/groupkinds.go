@@ -3,7 +3,6 @@ package metadata
 import (
 	"slices"
 
-	"github.com/runnel-io/runnel/broker/metadata/internal/groupsets"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -92,7 +91,7 @@ func (m *Machine) appendGroups(c *AddGroups) *stream.Error {
 	m.sys.groups += c.Count
 	// The published state shares these slices, so they are replaced rather than extended.
 	m.sys.ready = slices.Concat(m.sys.ready, make([]bool, c.Count))
-	m.sys.kinds = slices.Concat(m.sys.kinds, groupsets.Sets{{Kind: c.Kind, First: first, Count: c.Count}})
+	m.sys.kinds = slices.Concat(m.sys.kinds, groupSets{{Kind: c.Kind, First: first, Count: c.Count}})
 	m.batch.Set(key.MetaState(kindsRow), encodeGroupSets(m.sys.kinds))
 
 	// Even a single node gets a new topology: that is what prompts it to open the groups.
@@ -128,12 +127,12 @@ func (m *Machine) checkAddGroups(c *AddGroups) *stream.Error {
 	return nil
 }
 
-func encodeGroupSets(sets groupsets.Sets) []byte {
+func encodeGroupSets(sets groupSets) []byte {
 	return encode(func(f *codec) { sets.Fields(&f.Codec) })
 }
 
 // decodeGroupSets reads the kinds row and checks it against the system row.
-func decodeGroupSets(b []byte, sys system) (sets groupsets.Sets, err error) {
+func decodeGroupSets(b []byte, sys system) (sets groupSets, err error) {
 	if err := decode(b, "metadata kinds row", func(f *codec) { sets.Fields(&f.Codec) }); err != nil {
 		return nil, err
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/runnel-io/runnel/broker/metadata/internal/groupsets"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -224,14 +223,14 @@ func TestKindsSurviveSnapshotsAndBackups(t *testing.T) {
 func TestKindsRowIsWhatTheFormatSays(t *testing.T) {
 	t.Parallel()
 	sys := system{groups: 303, founding: 2}
-	sets := groupsets.Sets{{Kind: 1, First: 3, Count: 4}, {Kind: 7, First: 300, Count: 4}}
+	sets := groupSets{{Kind: 1, First: 3, Count: 4}, {Kind: 7, First: 300, Count: 4}}
 	if got, want := hex.EncodeToString(encodeGroupSets(sets)), "01"+"02"+"010304"+"07ac0204"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	if got, err := decodeGroupSets(encodeGroupSets(sets), sys); err != nil || !slices.Equal(got, sets) {
 		t.Errorf("decoded %v, %v", got, err)
 	}
-	for what, bad := range map[string]groupsets.Sets{
+	for what, bad := range map[string]groupSets{
 		"kind 0":           {{Kind: 0, First: 3, Count: 1}},
 		"no groups":        {{Kind: 1, First: 3, Count: 0}},
 		"a founding group": {{Kind: 1, First: 2, Count: 1}},

@@ -129,13 +129,13 @@ func (m *Machine) deleteStream(c *DeleteStream) *stream.Error {
 		return m.cfg.Account.NotActive(c.Name, old.Status)
 	}
 	if old.settings.Queues > 0 {
-		return m.account().HasQueues(old.Name, old.settings.Queues)
+		return m.cfg.Account.hasQueues(old.Name, old.settings.Queues)
 	}
 	if n := len(old.Consumers(m.sys.timeMs)); n > 0 && !c.EnforceConsumers {
 		return m.reject(c.Name).HasConsumers(n)
 	}
 	if channel := m.channelOf(c.Name); channel != nil {
-		return m.account().HasChannel(c.Name, channel.Name)
+		return m.cfg.Account.hasChannel(c.Name, channel.Name)
 	}
 	s := old.clone()
 	s.Status = Deleting

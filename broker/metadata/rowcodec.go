@@ -3,7 +3,6 @@ package metadata
 import (
 	"fmt"
 
-	"github.com/runnel-io/runnel/broker/metadata/internal/groupsets"
 	"github.com/runnel-io/runnel/broker/metadata/internal/shardmap"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -17,7 +16,7 @@ type system struct {
 	founding   uint32 // how many groups there were at first
 	ready      []bool // by group - 1: bootstrapped
 	keys       stream.Keyring
-	kinds      groupsets.Sets // stored in a row of its own, so that the system row stays readable by every release
+	kinds      groupSets // stored in a row of its own, so that the system row stays readable by every release
 }
 
 func (s system) founded() bool { return s.groups > 0 }

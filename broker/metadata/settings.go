@@ -182,7 +182,7 @@ func (m *Machine) setMode(c *SetMode) *stream.Error {
 	case c.WarmMiBps > MaxWarmMiBps:
 		return errTooWarm(c.WarmMiBps)
 	case c.Mode != OnDemand && set.Queues > 0:
-		return m.account().HasQueues(old.Name, old.settings.Queues)
+		return m.cfg.Account.hasQueues(old.Name, old.settings.Queues)
 	case c.Mode != OnDemand && set.ScatterKeys:
 		return m.reject(c.Name).ScatterNeedsOnDemand()
 	}

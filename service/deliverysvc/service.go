@@ -31,7 +31,6 @@ import (
 	"github.com/runnel-io/runnel/delivery/setaside"
 	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/deliverysvc/internal/consolequota"
 	"github.com/runnel-io/runnel/service/deliverysvc/internal/mirroring"
 	"github.com/runnel-io/runnel/service/internal/icebergtable"
 	"github.com/runnel-io/runnel/service/internal/lake"
@@ -112,7 +111,7 @@ func (s *Service) Register(r *service.Registry) error {
 		}
 	}
 	r.AWS(firehose.Service(s.broker, firehose.Config{Home: home, Fits: s.Admit, MayUse: s.authorizeUse, Prepare: s.Prepare, Delegate: s.delegate, Observe: count}))
-	grpcapi.RegisterDeliveries(r.GRPC(grpcapi.BuiltinRules(home)), preparingBroker{consolequota.Exempt(s.broker), s}, grpcapi.DeliveriesConfig{
+	grpcapi.RegisterDeliveries(r.GRPC(grpcapi.BuiltinRules(home)), preparingBroker{exemptConsole(s.broker), s}, grpcapi.DeliveriesConfig{
 		Home: home, Fits: s.Admit, Configure: firehose.Configure, Describe: firehose.Describe, Status: s.Status, Again: s.retry,
 		MayUse: s.authorizeUse, Pauses: pauses{s}, AssignBucket: s.assignBucket,
 		Observe: func(name string, records []broker.PutRecord, results []broker.PutResult) {

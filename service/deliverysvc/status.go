@@ -12,7 +12,6 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service"
-	"github.com/runnel-io/runnel/service/deliverysvc/internal/consolequota"
 	"github.com/runnel-io/runnel/service/internal/fanout"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -95,7 +94,7 @@ func (s *Service) askNodes(ctx context.Context, id uint64) (shares map[string]no
 }
 
 func (s *statusServer) GetDeliveryStatus(ctx context.Context, req *runnelv1.GetDeliveryStatusRequest) (*runnelv1.GetDeliveryStatusResponse, error) {
-	d, err := consolequota.Exempt(s.broker).DescribeDelivery(ctx, req.GetName())
+	d, err := exemptConsole(s.broker).DescribeDelivery(ctx, req.GetName())
 	if err != nil {
 		return nil, wire.Status(err)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/runnel-io/runnel/broker/internal/repair/internal/gaps"
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
@@ -21,12 +20,12 @@ func isLost(err error) bool {
 // outcome collects what one attempt could not repair.
 type outcome struct {
 	accept *acceptance // may be nil
-	lost   gaps.List
+	lost   gapList
 	groups []uint32
 
 	acceptedBefore []stream.StreamID
-	passed         gaps.List // their placeholders are not stored yet
-	postponed      bool      // some placeholders cannot be stored until another stream's loss is accepted
+	passed         gapList // their placeholders are not stored yet
+	postponed      bool    // some placeholders cannot be stored until another stream's loss is accepted
 }
 
 // stored records that the placeholders so far are durable.
@@ -34,13 +33,13 @@ func (o *outcome) stored() {
 	if !o.passed.Empty() {
 		o.accept.accepted.Join(o.passed)
 	}
-	o.passed = gaps.List{}
+	o.passed = gapList{}
 }
 
 // postpone records that the placeholders so far were dropped, so their records still cannot be passed.
 func (o *outcome) postpone() {
 	o.lost.Join(o.passed)
-	o.passed, o.postponed = gaps.List{}, o.postponed || !o.passed.Empty()
+	o.passed, o.postponed = gapList{}, o.postponed || !o.passed.Empty()
 }
 
 func (o *outcome) concern(group uint32) {
@@ -56,11 +55,11 @@ func (o *outcome) accepts(id stream.StreamID) bool {
 // acceptance is an operator's permission to replace a stream's lost records with placeholders.
 type acceptance struct {
 	stream   stream.StreamID
-	accepted gaps.List
+	accepted gapList
 }
 
-func (s *Service) describe(ctx context.Context, list gaps.List, accepted bool) []damage.Gap {
-	return gaps.Namer{Groups: s.cfg.Groups, Views: s.cfg.Views}.Describe(ctx, list, accepted)
+func (s *Service) describe(ctx context.Context, list gapList, accepted bool) []damage.Gap {
+	return gapNamer{Groups: s.cfg.Groups, Views: s.cfg.Views}.Describe(ctx, list, accepted)
 }
 
 // callAccept asks a node to pass over the known losses of a stream, and returns them.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/runnel-io/runnel/broker/internal/repair/internal/gaps"
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/salvage"
 	"github.com/runnel-io/runnel/broker/shardlog"
@@ -115,7 +114,7 @@ func (s *Service) repairFile(ctx context.Context, file uint32, out *outcome) err
 		if err != nil {
 			group, _ := key.GroupOf(k)
 			out.concern(group)
-			out.passed = gaps.List{}
+			out.passed = gapList{}
 		}
 		out.stored()
 		if err != nil && !isLost(err) {

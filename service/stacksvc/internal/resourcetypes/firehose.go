@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/aws/unkept"
-	"github.com/runnel-io/runnel/service/stacksvc/internal/resourcetypes/internal/translate"
 )
 
 const deliveryEncryption = "DeliveryStreamEncryptionConfigurationInput"
@@ -59,8 +58,8 @@ func destinations(s *step) object {
 		if s.old != nil && strings.HasSuffix(name, "S3") { // a template may switch between the two forms
 			name, old = "ExtendedS3", s.old.Object("S3DestinationConfiguration").With(s.old.Object("ExtendedS3DestinationConfiguration"))
 		}
-		wanted = wanted.Reset(old, translate.DestinationDefaults(name))
-		translate.CompleteHints(name, wanted)
+		wanted = wanted.Reset(old, destinationDefaults(name))
+		completeHints(name, wanted)
 		if name == "Redshift" {
 			wanted["ClusterJDBCURL"] = warehouseURL(s, wanted.Text("ClusterJDBCURL"))
 		}
@@ -70,4 +69,48 @@ func destinations(s *step) object {
 		out[name+"DestinationConfiguration"] = wanted
 	}
 	return out
+}
+
+// destinationDefaults returns the values that undo settings, because UpdateDestination keeps what it is not given.
+func destinationDefaults(destination string) object {
+	off, retrySeconds, backupMode := object{"Enabled": false}, 300, "FailedDataOnly"
+	switch destination {
+	case "Redshift":
+		retrySeconds, backupMode = 3600, "Disabled"
+	case "ExtendedS3":
+		backupMode = "Disabled"
+	case "Splunk":
+		backupMode = "FailedEventsOnly"
+	case "Elasticsearch", "Amazonopensearchservice", "AmazonOpenSearchServerless":
+		backupMode = "FailedDocumentsOnly"
+	}
+	return object{
+		"Prefix": "", "ErrorOutputPrefix": "", "FileExtension": "", "CustomTimeZone": "UTC", "CompressionFormat": "UNCOMPRESSED",
+		"BufferingHints": object{}, "RequestConfiguration": object{}, "S3BackupMode": backupMode,
+		"EncryptionConfiguration":  object{"NoEncryptionConfig": "NoEncryption"},
+		"CloudWatchLoggingOptions": off, "ProcessingConfiguration": off, "SecretsManagerConfiguration": off,
+		"DataFormatConversionConfiguration": off, "DynamicPartitioningConfiguration": off,
+		"RetryOptions": object{"DurationInSeconds": retrySeconds}, "DurationInSeconds": retrySeconds,
+		"IndexRotationPeriod": "OneDay", "TypeName": "", "DocumentIdOptions": object{"DefaultDocumentIdFormat": "FIREHOSE_DEFAULT"},
+		"HECAcknowledgmentTimeoutInSeconds": 180, "AppendOnly": false, "DestinationTableConfigurationList": []any{},
+	}
+}
+
+// completeHints fills in the buffering hints, of which a template may give one and the API needs both.
+func completeHints(name string, destination object) {
+	defaults := object{"SizeInMBs": 5, "IntervalInSeconds": 300}
+	switch conversion := destination.Object("DataFormatConversionConfiguration"); {
+	case name == "Splunk":
+		defaults["IntervalInSeconds"] = 60
+	case conversion != nil && conversion.Text("Enabled") != "false":
+		defaults["SizeInMBs"] = 128
+	case destination.Bool("DynamicPartitioningConfiguration.Enabled"):
+		defaults["SizeInMBs"] = 64
+	}
+	if destination.Has("BufferingHints") {
+		destination["BufferingHints"] = defaults.With(destination.Object("BufferingHints"))
+	}
+	for bucket := range destination.Pick("S3Configuration S3BackupConfiguration") {
+		completeHints("S3", destination.Object(bucket))
+	}
 }

@@ -1,6 +1,6 @@
 package resourcetypes
 
-import "github.com/runnel-io/runnel/service/stacksvc/internal/resourcetypes/internal/translate"
+import "strings"
 
 func glueJob() kind {
 	return kind{
@@ -53,7 +53,7 @@ func dataPipeline() kind {
 		api: "DataPipeline", name: naming{path: "Name"}, replacedBy: "Description", ref: "pipelineId", attributes: "PipelineId=pipelineId",
 		properties: `Name! Description Activate:bool PipelineTags[{Key! Value!}] PipelineObjects[{Id! Name! Fields![{Key! StringValue RefValue}]}]
 			ParameterObjects[{Id! Attributes![{Key! StringValue!}]}] ParameterValues[{Id! StringValue!}]`,
-		check: func(c *checker) { c.p = translate.Renamed(c.p, "PipelineTags", "Tags") },
+		check: func(c *checker) { c.p = renamed(c.p, "PipelineTags", "Tags") },
 		tags:  &tagging{described: true, add: "AddTags", remove: "RemoveTags", target: "pipelineId", source: "pipelineId"},
 		read: func(s *step) object {
 			if s.lostID() {
@@ -63,7 +63,7 @@ func dataPipeline() kind {
 			if s.note(noteID) == "" {
 				return nil
 			}
-			return translate.Pipeline(s.find("DescribePipelines", object{"pipelineIds": []any{s.note(noteID)}}))
+			return pipelineProperties(s.find("DescribePipelines", object{"pipelineIds": []any{s.note(noteID)}}))
 		},
 		create: create, configure: configurePipeline,
 		remove: func(s *step) { s.do("DeletePipeline", s.found.Pick("pipelineId")) },
@@ -80,7 +80,7 @@ func configurePipeline(s *step) {
 	}
 	if defined && s.changed(definition) {
 		if output := s.do("PutPipelineDefinition", pipeline.With(s.p.Pick(definition))); output.Bool("errored") {
-			s.fail("the pipeline's definition is invalid: %s", translate.PipelineErrors(output))
+			s.fail("the pipeline's definition is invalid: %s", pipelineErrors(output))
 		}
 	}
 	if defined && s.p.Text("Activate") != "false" {
@@ -88,4 +88,31 @@ func configurePipeline(s *step) {
 	} else if activated {
 		s.do("DeactivatePipeline", pipeline)
 	}
+}
+
+// pipelineProperties returns the one pipeline in an output of DescribePipelines, with its fields as members and
+// its Tags as a map. It returns nil if there is none.
+func pipelineProperties(output object) object {
+	list := output.Objects("pipelineDescriptionList")
+	if len(list) == 0 {
+		return nil
+	}
+	tags := object{}
+	for _, tag := range list[0].Objects("tags") {
+		tags[tag.Text("key")] = tag.Text("value")
+	}
+	pipeline := object{"pipelineId": list[0]["pipelineId"], "Tags": tags}
+	for _, field := range list[0].Objects("fields") {
+		pipeline[field.Text("key")] = field["stringValue"]
+	}
+	return pipeline
+}
+
+// pipelineErrors returns the validation errors in an output of PutPipelineDefinition as one text.
+func pipelineErrors(output object) string {
+	var texts []string
+	for _, fault := range output.Objects("validationErrors") {
+		texts = append(texts, fault.Text("id")+": "+strings.Join(fault.Texts("errors"), " "))
+	}
+	return strings.Join(texts, "; ")
 }

@@ -172,3 +172,13 @@ func (c *checker) promiseIf(made bool, path string, promise unkept.Kind) {
 		c.report(path, fmt.Sprintf("%s; a server accepts this only with --%s %s", promise.Effect(), unkept.Flag, promise), c.aws != nil)
 	}
 }
+
+// renamed returns o with other names for some members, given as pairs of old and new.
+func renamed(o object, pairs ...string) object {
+	for pair := range slices.Chunk(pairs, 2) {
+		if o.Has(pair[0]) {
+			o = o.Omit(pair[0]).With(object{pair[1]: o[pair[0]]})
+		}
+	}
+	return o
+}

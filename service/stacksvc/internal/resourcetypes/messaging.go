@@ -12,7 +12,6 @@ import (
 	"github.com/runnel-io/runnel/internal/aws/messaging"
 	"github.com/runnel-io/runnel/service/stacksvc/internal/provider"
 	"github.com/runnel-io/runnel/service/stacksvc/internal/resourcetypes/internal/props"
-	"github.com/runnel-io/runnel/service/stacksvc/internal/resourcetypes/internal/wire"
 )
 
 // external completes a kind whose resources are at the operator's SQS or SNS endpoint.
@@ -37,7 +36,7 @@ func (s *step) sendExternal(operation string, input object) ([]byte, error) {
 	var response struct {
 		Content string `xml:",innerxml"`
 	}
-	if err := client.Do(s.ctx, s.call.Caller, messaging.Call{ARN: arn, Action: operation, Params: wire.MessagingForm(s.kind.api, input)}, &response); err != nil {
+	if err := client.Do(s.ctx, s.call.Caller, messaging.Call{ARN: arn, Action: operation, Params: messagingForm(s.kind.api, input)}, &response); err != nil {
 		if denied, ok := errors.AsType[*auth.Error](err); ok {
 			return nil, denied
 		}

@@ -7,7 +7,6 @@ import (
 	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/internal/aws/unkept"
 	"github.com/runnel-io/runnel/service/stacksvc/internal/resourcetypes/internal/props"
-	"github.com/runnel-io/runnel/service/stacksvc/internal/resourcetypes/internal/translate"
 )
 
 const (
@@ -71,14 +70,14 @@ func configureBucket(s *step) {
 	bucket := object{"Bucket": s.name}
 	var encryption, lifecycle, cors []any
 	for _, rule := range s.p.Objects("CorsConfiguration.CorsRules") {
-		cors = append(cors, translate.Renamed(rule, "Id", "ID", "AllowedHeaders", "AllowedHeader", "AllowedMethods", "AllowedMethod",
+		cors = append(cors, renamed(rule, "Id", "ID", "AllowedHeaders", "AllowedHeader", "AllowedMethods", "AllowedMethod",
 			"AllowedOrigins", "AllowedOrigin", "ExposedHeaders", "ExposeHeader", "MaxAge", "MaxAgeSeconds"))
 	}
 	for _, rule := range s.p.Objects("BucketEncryption.ServerSideEncryptionConfiguration") {
-		encryption = append(encryption, translate.Renamed(rule, "ServerSideEncryptionByDefault", "ApplyServerSideEncryptionByDefault"))
+		encryption = append(encryption, renamed(rule, "ServerSideEncryptionByDefault", "ApplyServerSideEncryptionByDefault"))
 	}
 	for _, rule := range s.p.Objects("LifecycleConfiguration.Rules") {
-		lifecycle = append(lifecycle, translate.LifecycleRule(rule))
+		lifecycle = append(lifecycle, lifecycleRule(rule))
 	}
 	s.putOrDelete("PublicAccessBlockConfiguration", "PutPublicAccessBlock", "DeletePublicAccessBlock", bucket, s.p.Pick("PublicAccessBlockConfiguration"))
 	s.putOrDelete("OwnershipControls", "PutBucketOwnershipControls", "DeleteBucketOwnershipControls", bucket,
@@ -151,4 +150,29 @@ func emptyBucket(s *step) {
 			return
 		}
 	}
+}
+
+// lifecycleRule translates a template's flat rule into the API's nested one.
+func lifecycleRule(rule object) object {
+	out := renamed(rule.Pick("Id Status AbortIncompleteMultipartUpload NoncurrentVersionExpiration"), "Id", "ID")
+	filter := renamed(rule.Pick("Prefix TagFilters ObjectSizeGreaterThan ObjectSizeLessThan"), "TagFilters", "Tag")
+	if out["Filter"] = filter; len(filter) > 1 || len(filter.List("Tag")) > 1 {
+		out["Filter"] = object{"And": filter}
+	}
+	expiration := rule.Pick("ExpirationDate ExpirationInDays")
+	if rule.Bool("ExpiredObjectDeleteMarker") {
+		expiration["ExpiredObjectDeleteMarker"] = true
+	}
+	if len(expiration) > 0 {
+		out["Expiration"] = renamed(expiration, "ExpirationDate", "Date", "ExpirationInDays", "Days")
+	}
+	if days := rule["NoncurrentVersionExpirationInDays"]; days != nil {
+		out["NoncurrentVersionExpiration"] = object{"NoncurrentDays": days}
+	}
+	for name, days := range map[string]string{"Transition": "Days", "NoncurrentVersionTransition": "NoncurrentDays"} {
+		for _, transition := range append(rule.Objects(name), rule.Objects(name+"s")...) {
+			out[name] = append(out.List(name), renamed(transition, "TransitionDate", "Date", "TransitionInDays", days))
+		}
+	}
+	return out
 }

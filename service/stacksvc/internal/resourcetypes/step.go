@@ -15,7 +15,6 @@ import (
 	"github.com/runnel-io/runnel/service/internal/awscall"
 	"github.com/runnel-io/runnel/service/stacksvc/internal/provider"
 	"github.com/runnel-io/runnel/service/stacksvc/internal/resourcetypes/internal/props"
-	"github.com/runnel-io/runnel/service/stacksvc/internal/resourcetypes/internal/wire"
 )
 
 const (
@@ -137,7 +136,7 @@ func (s *step) do(operation string, input object) (output object) {
 			err = cmp.Or(hook(), err)
 		}
 		if err == nil {
-			output, err = wire.Decode(operation, body)
+			output, err = decodeOutput(operation, body)
 		}
 		if err != nil {
 			s.fail("%s: %w", operation, err)
@@ -153,7 +152,7 @@ func (s *step) send(operation string, input object) (body []byte, err error) {
 	}
 	call := awscall.Call{API: s.kind.api, Operation: operation}
 	description, _ := s.kind.cfg.aws.Describe(call.API, operation) // Do reports an operation that is not served
-	if err = wire.Encode(&call, description, input); err == nil {
+	if err = encodeInput(&call, description, input); err == nil {
 		err = s.call.AWS.Do(s.ctx, call, &body)
 	}
 	return body, err
