@@ -45,7 +45,7 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 	env.Guard = n.guard()
 	env.Unkept, env.Messaging = unkept.New(apps.Unkept, n.log), messaging.New(endpoints, env.Guard)
 	roles := iamsvc.New(env, apps.Roles) // sets env.Roles
-	keys := keysvc.New(env)
+	keys := keysvc.New(env, keysvc.Config{})
 	logs := logsvc.New(env, apps.Logs) // sets env.Logs
 	catalog := catalogsvc.New(env)
 	n.delivery = deliverysvc.New(env, n.cfg.Delivery, catalog.Catalog)
@@ -68,7 +68,7 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 		named(supervise.Identity, roles),
 		named(supervise.Keys, keys),
 		named(supervise.Logs, logs),
-		named(supervise.Parameters, paramsvc.New(env)),
+		named(supervise.Parameters, paramsvc.New(env, paramsvc.Config{})),
 		named(supervise.Queues, n.queues),
 		named(supervise.Catalog, catalog),
 		named(supervise.Functions, functions),
@@ -82,7 +82,7 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 		named(supervise.Identity, identitysvc.New()),
 		named(supervise.Browse, browsesvc.New(env)),
 		named(supervise.Traffic, trafficsvc.New(env, n.cfg.Broker.Quotas)),
-		named(supervise.Video, videosvc.New(env, n.recorder, n.cfg.Broker.Quotas)),
+		named(supervise.Video, videosvc.New(env, videosvc.Config{Meter: n.recorder, Quotas: n.cfg.Broker.Quotas})),
 		named(supervise.Jobs, batch),
 		named(supervise.Stacks, stacksvc.New(env, apps.Stacks)),
 		named(supervise.Mirrors, n.newMirrorService(env)),
@@ -94,7 +94,7 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 func (n *Node) newMirrorService(env *service.Env) service.Service {
 	d := &n.cfg.Delivery
 	network := mirrorsvc.Network{Reach: reach.Policy{Local: d.Local, Roots: d.Roots}, Dial: n.cfg.Dial, AWS: d.AWS, Secrets: d.Secrets}
-	return mirrorsvc.New(env, network, func() string { return n.Addr().GRPC })
+	return mirrorsvc.New(env, mirrorsvc.Config{Network: network, GRPCAddr: func() string { return n.Addr().GRPC }})
 }
 
 // queryDir returns the directory for the files of queries, or "" if the node does not use the real disk.

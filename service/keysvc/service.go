@@ -32,8 +32,11 @@ func errorf(code, format string, args ...any) error {
 // Service implements service.Service.
 type Service struct{ directory }
 
+// Config has no settings. It exists so that adding one does not change the signature of New.
+type Config struct{}
+
 // New returns the service.
-func New(env *service.Env) *Service { return &Service{newDirectory(env)} }
+func New(env *service.Env, _ Config) *Service { return &Service{newDirectory(env)} }
 
 // Register implements service.Service.
 func (s *Service) Register(r *service.Registry) error {

@@ -38,13 +38,19 @@ type Service struct {
 	api      *rpc.Server
 }
 
-// New returns the service. grpcAddr returns the address on which the node listens for gRPC.
-func New(env *service.Env, network Network, grpcAddr func() string) *Service {
-	store, sources, consumers := definition.NewStore(env), connect.NewPool(network), standby.New(env)
+// Config has the settings of the service.
+type Config struct {
+	Network  Network
+	GRPCAddr func() string // returns the address on which the node listens for gRPC
+}
+
+// New returns the service.
+func New(env *service.Env, cfg Config) *Service {
+	store, sources, consumers := definition.NewStore(env), connect.NewPool(cfg.Network), standby.New(env)
 	board := status.NewBoard(env, store)
 	planners := planner.New(env, store, sources, board, consumers)
 	return &Service{
-		env: env, grpcAddr: grpcAddr, store: store, board: board, planners: planners,
+		env: env, grpcAddr: cfg.GRPCAddr, store: store, board: board, planners: planners,
 		copiers: copier.NewPool(copier.Deps{Env: env, Store: store, Sources: sources, Board: board, Ended: planners.Ended}),
 		api:     &rpc.Server{Env: env, Store: store, Sources: sources, Board: board, Planners: planners, Standby: consumers},
 	}

@@ -49,8 +49,11 @@ type Service struct {
 	versions   *resource.Collection[parameter] // the last maxVersions of each, including the latest
 }
 
+// Config has no settings. It exists so that adding one does not change the signature of New.
+type Config struct{}
+
 // New returns the service.
-func New(env *service.Env) *Service {
+func New(env *service.Env, _ Config) *Service {
 	return &Service{
 		env: env,
 		parameters: resource.New(env, resource.Definition[parameter]{

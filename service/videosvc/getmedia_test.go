@@ -28,7 +28,7 @@ func TestGetMediaResumesPastAFragmentWithAHole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, ctx := testbroker.Start(t), t.Context()
 		env := &service.Env{Broker: n.Broker, KV: n.KV, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}
-		s := New(env, noMeter{}, false)
+		s := New(env, Config{Meter: noMeter{}})
 		v, err := s.store.Create(ctx, store.Stream{Realm: stream.Realm{Account: "111122223333", Region: "eu-west-1"}, Name: "door", RetentionHours: 1})
 		n.Must(err)
 		media := slices.Concat(mkvtest.Header(mkvtest.H264), mkvtest.Fragment(0, 2, 100), mkvtest.Fragment(1000, 2, 100), mkvtest.Fragment(2000, 2, 100))

@@ -34,11 +34,17 @@ type Service struct {
 	fragmentsIn, bytesIn, uploadErrors, lostFragments atomic.Int64
 }
 
+// Config has the settings of the service.
+type Config struct {
+	Meter  Meter
+	Quotas bool // apply AWS's quotas
+}
+
 // New returns the service.
-func New(env *service.Env, meter Meter, quotas bool) *Service {
+func New(env *service.Env, cfg Config) *Service {
 	videos := store.New(env)
 	return &Service{
-		env: env, store: videos, player: playback.New(env, videos), meter: meter, quotas: quotas,
+		env: env, store: videos, player: playback.New(env, videos), meter: cfg.Meter, quotas: cfg.Quotas,
 		uploads: newConnections(env, memory.VideoWrites, "uploads"), readers: newConnections(env, memory.VideoReads, "readers"),
 	}
 }
