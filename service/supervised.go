@@ -3,12 +3,15 @@ package service
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/internal/host/supervise"
+	"github.com/runnel-io/runnel/service/internal/override"
 	"github.com/runnel-io/runnel/service/internal/standin"
 )
 
@@ -40,6 +43,9 @@ func (r *Registry) WhileDisabled(run func(context.Context)) {
 func (s *supervised) Register(r *Registry) error {
 	r.owner = s
 	defer func() { r.owner = nil }()
+	if o, ok := s.service.(override.Service); ok {
+		r.aws = slices.DeleteFunc(r.aws, func(api awsapi.Service) bool { return slices.Contains(o.Overrides(), api.SigningName) })
+	}
 	return s.service.Register(r)
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/override"
 )
 
 // miniature serves a little of several real AWS APIs, so that their SDKs can drive each protocol.
@@ -21,8 +22,11 @@ type miniature struct {
 	objects sync.Map // bucket/key to []byte
 }
 
+func (*miniature) Overrides() override.SigningNames {
+	return []string{"dynamodb", "lambda", "monitoring", "s3", "sts"}
+}
+
 func (m *miniature) Register(r *service.Registry) error {
-	r.RemoveAWS("dynamodb", "lambda", "monitoring", "s3", "sts")
 	r.AWS(miniSTS())
 	r.AWS(miniSNS())
 	r.AWS(miniTables())
