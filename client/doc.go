@@ -2,7 +2,7 @@
 // to records over gRPC.
 //
 // With an empty address, [New] connects to a local `runnel dev`. A [Client] is safe for concurrent use;
-// share one. Most programs do some of the following five things, and each has a runnable example below.
+// share one. Most programs do some of the following five things, and the examples show them.
 //
 // # Create a stream and put records
 //

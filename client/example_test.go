@@ -7,7 +7,6 @@ import (
 	"log"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/client/clienttest"
 	"github.com/runnel-io/runnel/client/consumer"
 	"github.com/runnel-io/runnel/client/producer"
 	"github.com/runnel-io/runnel/stream"
@@ -15,11 +14,8 @@ import (
 
 // Create a stream, put records and read them back.
 func Example() {
-	node := clienttest.Example() // a real program connects to `runnel dev` or a cluster
-	defer node.Stop()
-
 	ctx := context.Background()
-	c, err := client.New(node.Addr())
+	c, err := client.New("127.0.0.1:7070")
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -41,17 +37,19 @@ func Example() {
 		}
 		fmt.Printf("%s ordered %s\n", r.PartitionKey, r.Data)
 	}
-	// Output:
+	// Prints:
 	// customer-7 ordered a book
 	// customer-7 ordered a pen
 }
 
 // Write at a high rate without duplicates.
 func Example_producer() {
-	node := clienttest.Example()
-	defer node.Stop()
-	node.Create("orders", 2)
-	ctx, c := context.Background(), node.Client()
+	// First run: runnel stream create orders --shards 2
+	ctx := context.Background()
+	c, err := client.New("127.0.0.1:7070")
+	if err != nil {
+		log.Fatal(err)
+	}
 	defer c.Close()
 
 	p, err := producer.New(c, "orders", producer.Config{})
@@ -72,15 +70,16 @@ func Example_producer() {
 		log.Fatal(err)
 	}
 	fmt.Println(p.Summary().Records, "orders are stored")
-	// Output: 100 orders are stored
+	// Prints: 100 orders are stored
 }
 
 // Process a stream with checkpoints.
 func Example_consumer() {
-	node := clienttest.Example()
-	defer node.Stop()
-	node.Create("orders", 2)
-	c := node.Client()
+	// First run: runnel stream create orders --shards 2
+	c, err := client.New("127.0.0.1:7070")
+	if err != nil {
+		log.Fatal(err)
+	}
 	defer c.Close()
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -100,35 +99,14 @@ func Example_consumer() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Output: customer-7 pays for a book
-}
-
-// Test how your code handles a failure. In a test, clienttest.Start(t) also stops the node.
-func Example_testing() {
-	node := clienttest.Example()
-	defer node.Stop()
-	node.Create("orders", 1)
-	c := node.Client()
-	defer c.Close()
-
-	node.Fail("Put", 1, stream.Errorf(stream.CodeAccessDenied, "not today"))
-	for range 2 {
-		_, err := c.Put(context.Background(), "orders", client.Record{PartitionKey: "customer-7"})
-		fmt.Println("stored:", err == nil)
-	}
-	// Output:
-	// stored: false
-	// stored: true
+	// Prints: customer-7 pays for a book
 }
 
 // Follow a stream.
 func Example_follow() {
-	node := clienttest.Example()
-	defer node.Stop()
-	node.Create("orders", 4)
-
+	// First run: runnel stream create orders --shards 4
 	ctx := context.Background()
-	c, err := client.New(node.Addr())
+	c, err := client.New("127.0.0.1:7070")
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -148,14 +126,12 @@ func Example_follow() {
 	for r := range b.Records() {
 		fmt.Printf("%s\n", r.Data)
 	}
-	// Output: a book
+	// Prints: a book
 }
 
 // An error carries a code and reports whether the call can be retried.
 func Example_errors() {
-	node := clienttest.Example()
-	defer node.Stop()
-	c, err := client.New(node.Addr())
+	c, err := client.New("127.0.0.1:7070")
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -164,5 +140,5 @@ func Example_errors() {
 	if e, ok := errors.AsType[*stream.Error](err); ok {
 		fmt.Println(e.Code, e.Retryable())
 	}
-	// Output: NotFound false
+	// Prints: NotFound false
 }

@@ -6,17 +6,13 @@ import (
 	"log"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/client/clienttest"
 	"github.com/runnel-io/runnel/client/consumer"
 )
 
 func Example() {
-	node := clienttest.Example() // a real program connects to `runnel dev` or a cluster
-	defer node.Stop()
-	node.Create("orders", 1)
-
+	// First run: runnel stream create orders --shards 1
 	ctx, stop := context.WithCancel(context.Background())
-	c, err := client.New(node.Addr())
+	c, err := client.New("127.0.0.1:7070")
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -37,5 +33,5 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Output: customer-7 pays for a book
+	// Prints: customer-7 pays for a book
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/client/clienttest"
 	"github.com/runnel-io/runnel/client/packing"
 	"github.com/runnel-io/runnel/client/producer"
 	"github.com/runnel-io/runnel/stream"
@@ -15,12 +14,9 @@ import (
 
 // The producer batches records, keeps each key in order, and retries without creating duplicates.
 func Example() {
-	node := clienttest.Example() // a real program connects to `runnel dev` or a cluster
-	defer node.Stop()
-	node.Create("clicks", 1)
-
+	// First run: runnel stream create clicks --shards 1
 	ctx := context.Background()
-	c, err := client.New(node.Addr())
+	c, err := client.New("127.0.0.1:7070")
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -43,18 +39,15 @@ func Example() {
 		log.Fatal(err)
 	}
 	fmt.Println(p.Summary().Records, "clicks are stored")
-	// Output: 1000 clicks are stored
+	// Prints: 1000 clicks are stored
 }
 
 // Send returns a future, which lets the caller wait for one record.
 func ExampleProducer_Send() {
-	node := clienttest.Example() // a real program connects to `runnel dev` or a cluster
-	defer node.Stop()
-	node.Create("orders", 1)
-
+	// First run: runnel stream create orders --shards 1
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	c, err := client.New(node.Addr())
+	c, err := client.New("127.0.0.1:7070")
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -73,17 +66,14 @@ func ExampleProducer_Send() {
 		log.Fatal(r.Err)
 	}
 	fmt.Println("stored in shard", r.Sequence.Shard)
-	// Output: stored in shard 0
+	// Prints: stored in shard 0
 }
 
 // Readers that do not use package consumer call packing.Open to deaggregate and decompress records.
 func ExampleConfig_aggregate() {
-	node := clienttest.Example() // a real program connects to `runnel dev` or a cluster
-	defer node.Stop()
-	node.Create("metrics", 1)
-
+	// First run: runnel stream create metrics --shards 1
 	ctx := context.Background()
-	c, err := client.New(node.Addr())
+	c, err := client.New("127.0.0.1:7070")
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -114,7 +104,7 @@ func ExampleConfig_aggregate() {
 			fmt.Printf("%d: host %s has %s\n", r.Place, r.PartitionKey, r.Data)
 		}
 	}
-	// Output:
+	// Prints:
 	// a container of 3
 	// 0: host a has load 0.7
 	// 1: host b has load 0.7

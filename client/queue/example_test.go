@@ -6,14 +6,14 @@ import (
 	"log"
 
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/client/clienttest"
 	"github.com/runnel-io/runnel/client/queue"
 )
 
 func Example() {
-	node := clienttest.Example() // a real program connects to `runnel dev` or a cluster
-	defer node.Stop()
-	c := node.Client()
+	c, err := client.New("127.0.0.1:7070")
+	if err != nil {
+		log.Fatal(err)
+	}
 	defer c.Close()
 
 	ctx, stop := context.WithCancel(context.Background())
@@ -40,5 +40,5 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Output: customer-7 pays for a book
+	// Prints: customer-7 pays for a book
 }

@@ -219,6 +219,17 @@ var rules = []rule{
 		planted: planted{"client", self + "broker"},
 	},
 	{
+		name:    "the client's tests know no server",
+		inTests: true,
+		why:     "go mod tidy adds what they import to the go.sum of the client's users; tests that need a node belong in test/client",
+		applies: func(p string) bool { return under(p, "client") && p != "client/clienttest" },
+		allows: func(imp string) bool {
+			o, mine := ours(imp)
+			return !mine || testOnly(imp) || under(o, "client", "stream", "proto/runnel", "internal/lib") && o != "client/clienttest"
+		},
+		planted: planted{"client/producer", self + "client/clienttest"},
+	},
+	{
 		name:    "planted bugs bring no dependency",
 		why:     "the client imports internal/lib/planted, so it is compiled into users' programs",
 		applies: func(p string) bool { return p == "internal/lib/planted" },

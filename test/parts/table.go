@@ -40,14 +40,14 @@ const (
 var (
 	storagePackages = []string{"storage", "raftlog"}
 	brokerPackages  = []string{"broker", "cluster", "kv"}
-	nodePackages    = []string{"node", "backup", "test/damage", "test/clientsim"}
+	nodePackages    = []string{"node", "backup", "test/damage", "test/client", "test/clientsim"}
 	servicePackages = []string{"service"}
 	otherPackages   = []string{".", "!storage", "!raftlog", "!broker", "!cluster", "!kv", "!node", "!backup", "!service", "!test"}
 )
 
 // plantedPackages are the packages in internal/lib/planted/suites.txt.
 var plantedPackages = []string{
-	"storage", "raftlog", "cluster/controller", "kv", "broker", "api/grpcapi/internal/nodetest", "client/producer", "node",
+	"storage", "raftlog", "cluster/controller", "kv", "broker", "api/grpcapi/internal/nodetest", "test/client", "node",
 	"service/queuesvc/internal/simulation", "test/damage", "test/clientsim",
 }
 

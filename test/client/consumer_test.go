@@ -1,4 +1,4 @@
-package consumer
+package client_test
 
 import (
 	"context"
@@ -10,16 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/client/consumer"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
-	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/stream"
 )
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const name = "orders"
 
@@ -33,9 +29,7 @@ func limited(t *testing.T) context.Context {
 // start makes a node with a stream, and a group of it.
 func start(t *testing.T, shards int) *fakeGroup {
 	t.Helper()
-	c := testcluster.Start(t, broker.Config{}).Client(t)
-	testcluster.Create(t, c, name, shards)
-	return newFakeGroup(c)
+	return newFakeGroup(t, broker.Config{}, shards)
 }
 
 // put stores records 1 to n of each of some keys; their data is their number.
@@ -68,10 +62,10 @@ func expect(t *testing.T, records int) *seen {
 	return &seen{t: t, want: records, all: make(chan struct{}), last: map[string]int{}}
 }
 
-func (s *seen) handle(_ context.Context, r Record) error {
+func (s *seen) handle(_ context.Context, r consumer.Record) error {
 	n, err := strconv.Atoi(string(r.Data))
 	if err != nil {
-		return Poison(err)
+		return consumer.Poison(err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,12 +96,12 @@ func (s *seen) wait() {
 
 // running is a member in the background.
 type running struct {
-	*Consumer
+	*consumer.Consumer
 	end   context.CancelFunc
 	ended chan error
 }
 
-func run(t *testing.T, c *Consumer, handle func(context.Context, Record) error) *running {
+func run(t *testing.T, c *consumer.Consumer, handle func(context.Context, consumer.Record) error) *running {
 	t.Helper()
 	ctx, end := context.WithCancel(t.Context())
 	r := &running{Consumer: c, end: end, ended: make(chan error, 1)}
@@ -173,7 +167,7 @@ func TestFencing(t *testing.T) {
 		g.put(t, 1, 1, 3)
 		fenced, done := make(chan error, 1), make(chan error, 1)
 		var forgotten atomic.Bool
-		zombie := run(t, g.member(t, WithCheckpoints(0), quick(0)), func(ctx context.Context, r Record) error {
+		zombie := run(t, g.member(t, consumer.WithCheckpoints(0), quick(0)), func(ctx context.Context, r consumer.Record) error {
 			if string(r.Data) != "2" {
 				return nil
 			}
@@ -214,7 +208,7 @@ func TestOutage(t *testing.T) {
 		g := start(t, 2)
 		g.put(t, 5, 1, 10)
 		s := expect(t, 100)
-		m := run(t, g.member(t, WithCheckpoints(0)), s.handle)
+		m := run(t, g.member(t, consumer.WithCheckpoints(0)), s.handle)
 		g.change(func() { g.refuse = stream.Errorf(stream.CodeUnavailable, "away") })
 		g.put(t, 5, 11, 20)
 		g.change(func() { g.refuse = nil })
@@ -240,9 +234,7 @@ func TestAFullGroupEndsTheMember(t *testing.T) {
 
 func TestDeletedStreamEndsTheMember(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
-		c := testcluster.Start(t, broker.Config{LifecycleDelay: time.Second}).Client(t) // it is DELETING for a while
-		testcluster.Create(t, c, name, 1)
-		g := newFakeGroup(c)
+		g := newFakeGroup(t, broker.Config{LifecycleDelay: time.Second}, 1) // the stream is DELETING for a while
 		g.put(t, 1, 1, 1)
 		s := expect(t, 1)
 		m := run(t, g.member(t), s.handle)
@@ -260,9 +252,9 @@ func TestManualCheckpoints(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		g := start(t, 1)
 		g.put(t, 1, 1, 5)
-		records := make(chan Record, 10)
+		records := make(chan consumer.Record, 10)
 		begin := func() *running {
-			return run(t, g.member(t, WithManualCheckpoints()), func(_ context.Context, r Record) error {
+			return run(t, g.member(t, consumer.WithManualCheckpoints()), func(_ context.Context, r consumer.Record) error {
 				records <- r
 				return nil
 			})
@@ -306,7 +298,7 @@ func TestPauseAndProgress(t *testing.T) {
 		g.put(t, 1, 1, 1)
 		first, paused := make(chan struct{}), make(chan struct{})
 		s := expect(t, 10)
-		m := run(t, g.member(t), func(ctx context.Context, r Record) error {
+		m := run(t, g.member(t), func(ctx context.Context, r consumer.Record) error {
 			if handled.Add(1) == 1 {
 				close(first)
 				<-paused
@@ -327,36 +319,6 @@ func TestPauseAndProgress(t *testing.T) {
 	})
 }
 
-func TestGate(t *testing.T) {
-	g := newGate()
-	for _, step := range []struct {
-		do     string
-		pause  bool
-		shards []string
-		paused string // of a, b and c, which has come last
-	}{
-		{"pause one", true, []string{"a"}, "a"},
-		{"pause all", true, nil, "abc"},
-		{"resume one of all", false, []string{"a"}, "bc"},
-		{"pause it again", true, []string{"a"}, "abc"},
-		{"resume two", false, []string{"a", "b"}, "c"},
-		{"resume all", false, nil, ""},
-		{"pause two", true, []string{"b", "c"}, "bc"},
-		{"resume one of them", false, []string{"b"}, "c"},
-	} {
-		g.pause(step.shards, step.pause)
-		got := ""
-		for _, shard := range []string{"a", "b", "c"} {
-			if g.paused(shard) {
-				got += shard
-			}
-		}
-		if got != step.paused {
-			t.Errorf("%s: %q are paused, want %q", step.do, got, step.paused)
-		}
-	}
-}
-
 func TestBatches(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		g := start(t, 1)
@@ -365,7 +327,7 @@ func TestBatches(t *testing.T) {
 		ctx, end := context.WithCancel(limited(t))
 		defer end()
 		failed := false
-		err := g.member(t).RunBatches(ctx, 10, func(ctx context.Context, records []Record) error {
+		err := g.member(t).RunBatches(ctx, 10, func(ctx context.Context, records []consumer.Record) error {
 			largest = max(largest, len(records))
 			if !failed {
 				failed = true

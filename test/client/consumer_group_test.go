@@ -1,4 +1,4 @@
-package consumer
+package client_test
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/client/consumer"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node/testcluster"
 )
@@ -22,7 +23,7 @@ func TestGroup(t *testing.T) {
 		s := expect(t, keys*rounds*each)
 		begin := func() (*running, *client.Client) {
 			c := node.Client(t)
-			m, err := New(c, name, "group", WithSession(3*time.Second))
+			m, err := consumer.New(c, name, "group", consumer.WithSession(3*time.Second))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -1,4 +1,4 @@
-package queue_test
+package client_test
 
 import (
 	"bytes"
@@ -22,7 +22,7 @@ import (
 // More tests of the worker are in service/queuesvc/internal/rpc.
 
 func TestGoexitIsAFailure(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		f.put(3)
 		w := f.work(f.c, func(_ context.Context, r queue.Record) error {
 			if r.Receives == 1 {
@@ -38,7 +38,7 @@ func TestGoexitIsAFailure(t *testing.T) {
 }
 
 func TestPanicWhileStoppingIsReported(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		f.put(1)
 		w := f.work(f.c, func(ctx context.Context, _ queue.Record) error {
 			<-ctx.Done()
@@ -58,7 +58,7 @@ func TestWorkerEndsIfItsQueueIsRecreated(t *testing.T) {
 		"idle and disconnected": {false, true}, "busy and disconnected": {true, true}, "busy": {true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(t *testing.T, f *fixture) {
+			queueSimulate(t, func(t *testing.T, f *fixture) {
 				c, link := f.linkedClient()
 				var handledNew atomic.Bool
 				w := f.work(c, func(_ context.Context, r queue.Record) error {
@@ -114,7 +114,7 @@ func TestIdleWorkerOutlivesItsOnlyAddress(t *testing.T) {
 }
 
 func TestWorkerEndsWhenItsClientIsClosed(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		c := f.node.Client(t)
 		w := f.work(c, counting(new(atomic.Int64)))
 		time.Sleep(time.Second)
@@ -137,7 +137,7 @@ func (s *settleCounter) OnCall(ctx context.Context, c client.Call) (context.Cont
 }
 
 func TestWorkerAcknowledgesInBatchesBeforeItReturns(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		f.put(50)
 		var settles settleCounter
 		var calls atomic.Int64
@@ -151,7 +151,7 @@ func TestWorkerAcknowledgesInBatchesBeforeItReturns(t *testing.T) {
 }
 
 func TestWorkerTakesOnlyWhatItsHandlersCanStart(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		f.put(20)
 		started := make(chan context.Context, 20)
 		w := f.work(f.c, untilCanceled(started))
@@ -169,7 +169,7 @@ func TestWorkerTakesOnlyWhatItsHandlersCanStart(t *testing.T) {
 }
 
 func TestErrorsAreReportedOneAtATime(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		f.put(16)
 		var reporting, reports atomic.Int64
 		f.work(f.c, func(context.Context, queue.Record) error { return errors.New("failed") },
@@ -187,7 +187,7 @@ func TestErrorsAreReportedOneAtATime(t *testing.T) {
 }
 
 func TestPackedRecordsComeAsStored(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		stored := packing.Join([]client.Record{{PartitionKey: "a"}, {PartitionKey: "b"}})
 		f.putData(stored)
 		r := f.receive(f.q, 1)[0]
@@ -206,7 +206,7 @@ func TestPackedRecordsComeAsStored(t *testing.T) {
 }
 
 func TestExtremeOptionsWork(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		for i, opts := range [][]queue.Option{
 			{queue.WithConcurrency(1), queue.WithPrefetch(0), queue.WithVisibility(time.Second), queue.WithTimeout(0), queue.WithGrace(0), queue.WithBackoff(0, 0)},
 			{queue.WithConcurrency(10_000), queue.WithPrefetch(10_000), queue.WithVisibility(12 * time.Hour), queue.WithBackoff(12*time.Hour, 12*time.Hour)},

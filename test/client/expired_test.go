@@ -9,7 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/clienttest"
-	"github.com/runnel-io/runnel/client/internal/testlink"
+	"github.com/runnel-io/runnel/internal/testkit/testlink"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"

@@ -1,4 +1,4 @@
-package queue_test
+package client_test
 
 import (
 	"context"
@@ -16,9 +16,9 @@ import (
 	"github.com/runnel-io/runnel/node/testcluster"
 )
 
-// visit runs a worker through each node for ten seconds. It returns the data that they handled, and
+// queueVisit runs a worker through each node for ten seconds. It returns the data that they handled, and
 // how many reports each got.
-func visit(t *testing.T, nodes []*testcluster.Node, name string) string {
+func queueVisit(t *testing.T, nodes []*testcluster.Node, name string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	var mu sync.Mutex
@@ -64,7 +64,7 @@ func TestOnExpiredReachesEveryWorker(t *testing.T) {
 		}
 		expect := func(when, name, want string) {
 			t.Helper()
-			if got := visit(t, nodes, name); got != want {
+			if got := queueVisit(t, nodes, name); got != want {
 				t.Errorf("%s: got %s, want %s", when, got, want)
 			}
 		}

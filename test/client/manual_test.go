@@ -22,7 +22,7 @@ import (
 // TestManualCodeCompiles checks that each Go block of docs/go-client.md also appears in this
 // file, where the compiler checks it.
 func TestManualCodeCompiles(t *testing.T) {
-	page, err := os.ReadFile("../docs/go-client.md")
+	page, err := os.ReadFile("../../docs/go-client.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,11 +43,11 @@ func TestManualCodeCompiles(t *testing.T) {
 }
 
 func TestPromisesNameExistingTests(t *testing.T) {
-	page, err := os.ReadFile("../docs/client-promises.md")
+	page, err := os.ReadFile("../../docs/client-promises.md")
 	must(t, err)
 	declared, declaration := map[string]bool{}, regexp.MustCompile(`(?m)^func (Test\w+)\(`)
-	for _, tree := range []string{"client", "api/grpcapi", "broker", "cmd/runnel", "node", "service", "test/release"} {
-		must(t, filepath.WalkDir(filepath.Join("..", tree), func(path string, _ fs.DirEntry, err error) error {
+	for _, tree := range []string{"client", "api/grpcapi", "broker", "cmd/runnel", "node", "service", "test/client", "test/release"} {
+		must(t, filepath.WalkDir(filepath.Join("../..", tree), func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, "_test.go") {
 				return err
 			}

@@ -1,4 +1,4 @@
-package consumer
+package client_test
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/clienttest"
+	"github.com/runnel-io/runnel/client/consumer"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -16,7 +17,7 @@ import (
 func visit(t *testing.T, n *clienttest.Node) string {
 	t.Helper()
 	var e events
-	m := join(t, n.Client(), e.handle, OnExpired(func(x client.Expired) {
+	m := join(t, n.Client(), e.handle, consumer.OnExpired(func(x client.Expired) {
 		e.note("[%s certain=%v]", strings.TrimPrefix(x.Shard, "shardId-00000000000"), x.Certain)
 	}))
 	time.Sleep(20 * time.Second)
@@ -86,9 +87,9 @@ func expireAHalfReadParent(t *testing.T, raiseRetention bool) {
 		_, err := g.client.WaitActive(t.Context(), name)
 		must(t, err)
 		g.put(t, 1, 3, 3)
-		_ = join(t, n.Client(), func(_ context.Context, r Record) error {
+		_ = join(t, n.Client(), func(_ context.Context, r consumer.Record) error {
 			if string(r.Data) == "2" {
-				return Poison(errBad)
+				return consumer.Poison(errBad)
 			}
 			return nil
 		}).wait(t)

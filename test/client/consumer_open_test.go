@@ -1,4 +1,4 @@
-package consumer
+package client_test
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/client/consumer"
 	"github.com/runnel-io/runnel/client/packing"
 	"github.com/runnel-io/runnel/node/testcluster"
 )
@@ -20,11 +21,11 @@ func container() client.Record {
 func TestHandlersGetWhatWasPut(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		opts []Option
+		opts []consumer.Option
 		want string
 	}{
 		{"opened", nil, "1/0 2/0 3/1 4/2 5/0"},
-		{"as they are stored", []Option{WithPacked()}, "1/0 container/0 5/0"},
+		{"as they are stored", []consumer.Option{consumer.WithPacked()}, "1/0 container/0 5/0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			g := start(t, 1)
@@ -35,7 +36,7 @@ func TestHandlersGetWhatWasPut(t *testing.T) {
 			g.put(t, 1, 5, 5)
 			var got []string
 			all := make(chan struct{})
-			m := run(t, g.member(t, c.opts...), func(_ context.Context, r Record) error {
+			m := run(t, g.member(t, c.opts...), func(_ context.Context, r consumer.Record) error {
 				text := strings.TrimSpace(string(r.Data))
 				if _, packed := packing.Split(r.Data); packed {
 					text = "container"
@@ -65,8 +66,8 @@ func TestAContainerIsDoneAsAWhole(t *testing.T) {
 	}
 	g.put(t, 1, 5, 5)
 	for _, step := range []struct{ first, done string }{{"2", "2"}, {"2", "4"}, {"5", "5"}} {
-		good := make(chan Record, 5)
-		m := run(t, g.member(t, WithManualCheckpoints(), WithDeadLetters("dead"), quick(1)), func(_ context.Context, r Record) error {
+		good := make(chan consumer.Record, 5)
+		m := run(t, g.member(t, consumer.WithManualCheckpoints(), consumer.WithDeadLetters("dead"), quick(1)), func(_ context.Context, r consumer.Record) error {
 			if strings.HasSuffix(string(r.Data), "3") {
 				return errBad
 			}

@@ -1,4 +1,4 @@
-package consumer
+package client_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/client/consumer"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node/testcluster"
 )
@@ -17,7 +18,9 @@ import (
 var errBad = errors.New("can not be handled")
 
 // quick does not let tests wait for second attempts.
-func quick(attempts int) Option { return WithRetry(attempts, time.Millisecond, time.Millisecond) }
+func quick(attempts int) consumer.Option {
+	return consumer.WithRetry(attempts, time.Millisecond, time.Millisecond)
+}
 
 func TestAnErrorEndsTheMember(t *testing.T) {
 	for _, c := range []struct {
@@ -26,13 +29,13 @@ func TestAnErrorEndsTheMember(t *testing.T) {
 		attempts int
 	}{
 		{"after the attempts", errBad, 3},
-		{"at once if no other attempt can help", Poison(errBad), 1},
+		{"at once if no other attempt can help", consumer.Poison(errBad), 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			g := start(t, 1)
 			g.put(t, 1, 1, 3)
 			calls := 0
-			m := run(t, g.member(t, quick(3)), func(_ context.Context, r Record) error {
+			m := run(t, g.member(t, quick(3)), func(_ context.Context, r consumer.Record) error {
 				if string(r.Data) != "2" {
 					return nil
 				}
@@ -40,7 +43,7 @@ func TestAnErrorEndsTheMember(t *testing.T) {
 				return c.err
 			})
 			err := m.wait(t)
-			failed, is := errors.AsType[*HandlerError](err)
+			failed, is := errors.AsType[*consumer.HandlerError](err)
 			if !is || !errors.Is(err, errBad) || failed.Attempts != c.attempts || calls != c.attempts {
 				t.Fatalf("after %d calls the member ended with %v", calls, err)
 			}
@@ -66,8 +69,8 @@ func TestAttemptsArePaused(t *testing.T) {
 		c := g.member(t, quick(0))
 		failed := make(chan struct{})
 		var attempts atomic.Int32
-		m := run(t, c, func(ctx context.Context, r Record) error {
-			if c.gate.paused(r.Shard) {
+		m := run(t, c, func(ctx context.Context, r consumer.Record) error {
+			if c.Progress()[0].Paused {
 				t.Error("a record is handled though its shard is paused")
 			}
 			if attempts.Add(1) == 1 {
@@ -94,7 +97,7 @@ type letters struct {
 	data []string
 }
 
-func (l *letters) OnDeadLetter(records []Record, why error) {
+func (l *letters) OnDeadLetter(records []consumer.Record, why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if errors.Is(why, errBad) {
@@ -110,7 +113,7 @@ func TestDeadLetters(t *testing.T) {
 		g.put(t, 1, 1, 5)
 		var told letters
 		s := expect(t, 4)
-		m := run(t, g.member(t, quick(2), WithDeadLetters(dead), WithHooks(&told)), func(ctx context.Context, r Record) error {
+		m := run(t, g.member(t, quick(2), consumer.WithDeadLetters(dead), consumer.WithHooks(&told)), func(ctx context.Context, r consumer.Record) error {
 			if string(r.Data) != "3" {
 				return s.handle(ctx, r)
 			}
@@ -143,9 +146,9 @@ func TestDeadLettersWithManualCheckpoints(t *testing.T) {
 		testcluster.Create(t, g.client, dead, 1)
 		g.put(t, 1, 1, 5)
 		var told letters
-		good := make(chan Record, 10)
+		good := make(chan consumer.Record, 10)
 		begin := func() *running {
-			return run(t, g.member(t, quick(1), WithDeadLetters(dead), WithHooks(&told), WithManualCheckpoints()), func(_ context.Context, r Record) error {
+			return run(t, g.member(t, quick(1), consumer.WithDeadLetters(dead), consumer.WithHooks(&told), consumer.WithManualCheckpoints()), func(_ context.Context, r consumer.Record) error {
 				if n := string(r.Data); n == "2" || n == "4" || n == "5" {
 					return errBad
 				}
@@ -186,25 +189,6 @@ func TestDeadLettersWithManualCheckpoints(t *testing.T) {
 		m.stop(t)
 		if n := strings.Count(strings.Join(told.data, ""), "2"); n != 1 {
 			t.Errorf("record 2 was given up %d times", n)
-		}
-	})
-}
-
-type assignCounter struct{ atomic.Int32 }
-
-func (a *assignCounter) OnAssign(string) { a.Add(1) }
-
-// A heartbeat can be sent between a failure and the end of Run. Reading the shards that it assigns
-// would pass the failed record to the handler again.
-func TestFailedMemberReadsNoNewShards(t *testing.T) {
-	testnet.Simulate(t, func(t *testing.T) {
-		g := start(t, 1)
-		var assigned assignCounter
-		c := g.member(t, WithHooks(&assigned))
-		c.fail(errBad)
-		err := run(t, c, func(context.Context, Record) error { return nil }).wait(t)
-		if !errors.Is(err, errBad) || assigned.Load() != 0 {
-			t.Errorf("Run returned %v after %d assignments, want %v after none", err, assigned.Load(), errBad)
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package consumer
+package client_test
 
 import (
 	"context"
@@ -16,8 +16,9 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/clienttest"
-	"github.com/runnel-io/runnel/client/internal/testlink"
+	"github.com/runnel-io/runnel/client/consumer"
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/testkit/testlink"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node/testcluster"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -25,13 +26,6 @@ import (
 )
 
 // These tests use the cluster's own coordinator.
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // simulate runs a test against a node with a stream. g only puts records.
 func simulate(t *testing.T, shards int, test func(t *testing.T, n *clienttest.Node, g *fakeGroup)) {
@@ -43,27 +37,27 @@ func simulate(t *testing.T, shards int, test func(t *testing.T, n *clienttest.No
 }
 
 // join starts a member, which the end of the test stops.
-func join(t *testing.T, c *client.Client, handle func(context.Context, Record) error, opts ...Option) *running {
+func join(t *testing.T, c *client.Client, handle func(context.Context, consumer.Record) error, opts ...consumer.Option) *running {
 	t.Helper()
-	m, err := New(c, name, "group", opts...)
+	m, err := consumer.New(c, name, "group", opts...)
 	must(t, err)
 	return run(t, m, handle)
 }
 
-// journal notes the data of the records that are handled.
-type journal struct {
+// consumerJournal notes the data of the records that are handled.
+type consumerJournal struct {
 	mu   sync.Mutex
 	data []string
 }
 
-func (j *journal) handle(_ context.Context, r Record) error {
+func (j *consumerJournal) handle(_ context.Context, r consumer.Record) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.data = append(j.data, string(r.Data))
 	return nil
 }
 
-func (j *journal) String() string {
+func (j *consumerJournal) String() string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return strings.Join(j.data, " ")
@@ -81,8 +75,8 @@ func newExclusive(t *testing.T) *exclusive {
 }
 
 // taking returns a handler that works for d on each record, and then calls done.
-func (e *exclusive) taking(d time.Duration, done func(context.Context, Record) error) func(context.Context, Record) error {
-	return func(ctx context.Context, r Record) error {
+func (e *exclusive) taking(d time.Duration, done func(context.Context, consumer.Record) error) func(context.Context, consumer.Record) error {
+	return func(ctx context.Context, r consumer.Record) error {
 		work, cancel := context.WithCancel(ctx)
 		defer cancel()
 		e.mu.Lock()
@@ -103,9 +97,9 @@ func TestStandbySurvivesItsOnlyAddress(t *testing.T) {
 		nodes := testcluster.StartCluster(t, 3)
 		g := &fakeGroup{client: nodes[1].Client(t)}
 		testcluster.Create(t, g.client, name, 1)
-		owner := join(t, g.client, new(journal).handle)
+		owner := join(t, g.client, new(consumerJournal).handle)
 		time.Sleep(time.Second)
-		var j journal
+		var j consumerJournal
 		standby := join(t, nodes[0].Client(t), j.handle)
 		time.Sleep(5 * time.Second)
 		nodes[0].Stop()
@@ -125,11 +119,11 @@ func TestALongGraceKeepsTheShard(t *testing.T) {
 		g.put(t, 8, 1, 1)
 		e, s := newExclusive(t), expect(t, 8)
 		var finished atomic.Int32
-		slow := e.taking(40*time.Second, func(ctx context.Context, r Record) error {
+		slow := e.taking(40*time.Second, func(ctx context.Context, r consumer.Record) error {
 			finished.Add(1)
 			return s.handle(ctx, r)
 		})
-		a := join(t, n.Client(), slow, WithGrace(time.Minute))
+		a := join(t, n.Client(), slow, consumer.WithGrace(time.Minute))
 		time.Sleep(time.Second)
 		b := join(t, n.Client(), e.taking(0, s.handle))
 		time.Sleep(40 * time.Second)
@@ -177,13 +171,13 @@ func TestAHandlerEndsBeforeItsShardMoves(t *testing.T) {
 				e, link := newExclusive(t), testlink.New(testnet.Dialer(t))
 				causes := make(chan error, 100)
 				stuck := e.taking(time.Hour, nil)
-				a := join(t, n.Client(append(c.options, link.Option())...), func(ctx context.Context, r Record) error {
+				a := join(t, n.Client(append(c.options, link.Option())...), func(ctx context.Context, r consumer.Record) error {
 					err := stuck(ctx, r)
 					causes <- err
 					return err
-				}, WithGrace(45*time.Second))
+				}, consumer.WithGrace(45*time.Second))
 				time.Sleep(time.Second)
-				var j journal
+				var j consumerJournal
 				b := join(t, n.Client(), e.taking(0, j.handle))
 				time.Sleep(time.Second)
 				if c.inject != nil {
@@ -205,16 +199,16 @@ func TestAHandlerEndsBeforeItsShardMoves(t *testing.T) {
 func TestAnOutageInterruptsAHandlerAndRepeatsNothingElse(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
 		g.put(t, 1, 1, 3)
-		var j journal
+		var j consumerJournal
 		var interrupted atomic.Bool
-		m := join(t, n.Client(), func(ctx context.Context, r Record) error {
+		m := join(t, n.Client(), func(ctx context.Context, r consumer.Record) error {
 			if string(r.Data) == "2" && !interrupted.Load() {
 				<-ctx.Done()
 				interrupted.Store(true)
 				return ctx.Err()
 			}
 			return j.handle(ctx, r)
-		}, quick(1), WithCheckpoints(time.Hour))
+		}, quick(1), consumer.WithCheckpoints(time.Hour))
 		time.Sleep(time.Second)
 		n.Stop()
 		time.Sleep(30 * time.Second)
@@ -234,13 +228,13 @@ func TestAnOutageInterruptsAHandlerAndRepeatsNothingElse(t *testing.T) {
 func TestALapseRestartsManualCheckpoints(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
 		g.put(t, 1, 1, 2)
-		var j journal
-		contexts, records := make(chan context.Context, 10), make(chan Record, 10)
-		m := join(t, n.Client(), func(ctx context.Context, r Record) error {
+		var j consumerJournal
+		contexts, records := make(chan context.Context, 10), make(chan consumer.Record, 10)
+		m := join(t, n.Client(), func(ctx context.Context, r consumer.Record) error {
 			contexts <- ctx
 			records <- r
 			return j.handle(ctx, r)
-		}, WithManualCheckpoints())
+		}, consumer.WithManualCheckpoints())
 		time.Sleep(time.Second)
 		n.Stop()
 		time.Sleep(30 * time.Second)
@@ -264,19 +258,19 @@ func TestGraceLimitsAHandlerButNotTheLastCheckpoint(t *testing.T) {
 		t.Run(grace.String(), func(t *testing.T) {
 			simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
 				g.put(t, 1, 1, 3)
-				m := join(t, n.Client(), func(ctx context.Context, r Record) error {
+				m := join(t, n.Client(), func(ctx context.Context, r consumer.Record) error {
 					if string(r.Data) == "2" {
 						<-ctx.Done() // and finishes all the same
 					}
 					return nil
-				}, WithGrace(grace), WithCheckpoints(time.Hour))
+				}, consumer.WithGrace(grace), consumer.WithCheckpoints(time.Hour))
 				time.Sleep(time.Second)
 				began := time.Now()
 				m.stop(t)
 				if took := time.Since(began); took < grace || took > grace+time.Second {
 					t.Errorf("Run returned after %v", took)
 				}
-				var j journal
+				var j consumerJournal
 				next := join(t, n.Client(), j.handle)
 				time.Sleep(time.Second)
 				next.stop(t)
@@ -299,8 +293,8 @@ func TestALostHeartbeatDoesNotShortenTheGrace(t *testing.T) {
 				}
 				return call(ctx, method, req, resp, cc, opts...)
 			})
-		var j journal
-		m := join(t, n.Client(client.WithDialOptions(lossy)), newExclusive(t).taking(40*time.Second, j.handle), WithGrace(time.Minute))
+		var j consumerJournal
+		m := join(t, n.Client(client.WithDialOptions(lossy)), newExclusive(t).taking(40*time.Second, j.handle), consumer.WithGrace(time.Minute))
 		time.Sleep(time.Second)
 		time.AfterFunc(10*time.Second, func() { lose.Store(true) })
 		if m.stop(t); j.String() != "1" {
@@ -312,7 +306,7 @@ func TestALostHeartbeatDoesNotShortenTheGrace(t *testing.T) {
 func TestRunFailsInARecreatedStream(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
 		link := testlink.New(testnet.Dialer(t))
-		var j journal
+		var j consumerJournal
 		members := []*running{join(t, n.Client(link.Option()), j.handle), join(t, n.Client(link.Option()), j.handle)}
 		time.Sleep(time.Second)
 		link.Cut()
@@ -337,19 +331,19 @@ func TestAPanicIsAFailedAttempt(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
 		g.put(t, 1, 1, 3)
 		n.Create("dead", 1)
-		var j journal
+		var j consumerJournal
 		var calls atomic.Int32
-		handle := func(ctx context.Context, r Record) error {
+		handle := func(ctx context.Context, r consumer.Record) error {
 			if string(r.Data) == "1" && calls.Add(1) == 1 || string(r.Data) == "2" {
 				panic("out of range")
 			}
 			return j.handle(ctx, r)
 		}
-		failed, is := errors.AsType[*HandlerError](join(t, n.Client(), handle, quick(3)).wait(t))
+		failed, is := errors.AsType[*consumer.HandlerError](join(t, n.Client(), handle, quick(3)).wait(t))
 		if !is || failed.Attempts != 3 || !strings.Contains(failed.Error(), "panicked: out of range") || !strings.Contains(failed.Error(), "promises_test.go") {
 			t.Fatalf("Run returned %v", failed)
 		}
-		m := join(t, n.Client(), handle, quick(3), WithDeadLetters("dead"))
+		m := join(t, n.Client(), handle, quick(3), consumer.WithDeadLetters("dead"))
 		time.Sleep(time.Second)
 		m.stop(t)
 		var dead []string
@@ -366,7 +360,7 @@ func TestAPanicIsAFailedAttempt(t *testing.T) {
 func TestGoexitEndsRun(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
 		g.put(t, 1, 1, 1)
-		err := join(t, n.Client(), func(context.Context, Record) error { runtime.Goexit(); return nil }).wait(t)
+		err := join(t, n.Client(), func(context.Context, consumer.Record) error { runtime.Goexit(); return nil }).wait(t)
 		if err == nil || !strings.Contains(err.Error(), "Goexit") {
 			t.Errorf("Run returned %v", err)
 		}
@@ -384,7 +378,7 @@ func TestADeniedCheckpointEndsRun(t *testing.T) {
 				}
 				return call(ctx, method, req, resp, cc, opts...)
 			})
-		if err := join(t, n.Client(client.WithDialOptions(deny)), new(journal).handle).wait(t); stream.CodeOf(err) != stream.CodeAccessDenied {
+		if err := join(t, n.Client(client.WithDialOptions(deny)), new(consumerJournal).handle).wait(t); stream.CodeOf(err) != stream.CodeAccessDenied {
 			t.Errorf("Run returned %v", err)
 		}
 	})
@@ -396,13 +390,13 @@ func TestRetryPausesDoubleUpToTheirLimit(t *testing.T) {
 		const attempts = 80 // enough for a shift to overflow
 		var times []time.Time
 		done := make(chan struct{})
-		m := join(t, n.Client(), func(context.Context, Record) error {
+		m := join(t, n.Client(), func(context.Context, consumer.Record) error {
 			if times = append(times, time.Now()); len(times) < attempts {
 				return errBad
 			}
 			close(done)
 			return nil
-		}, WithRetry(0, 10*time.Millisecond, time.Second))
+		}, consumer.WithRetry(0, 10*time.Millisecond, time.Second))
 		<-done
 		m.stop(t)
 		for i := range attempts - 1 {
@@ -419,8 +413,8 @@ func TestRetryPausesDoubleUpToTheirLimit(t *testing.T) {
 func TestStartLabelAndRunOnce(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
 		g.put(t, 1, 1, 1)
-		var j journal
-		m := join(t, n.Client(), j.handle, WithStart(client.Latest()), WithLabel("billing-7"))
+		var j consumerJournal
+		m := join(t, n.Client(), j.handle, consumer.WithStart(client.Latest()), consumer.WithLabel("billing-7"))
 		time.Sleep(time.Second)
 		g.put(t, 1, 2, 2)
 		time.Sleep(1100 * time.Millisecond)
@@ -429,11 +423,11 @@ func TestStartLabelAndRunOnce(t *testing.T) {
 			t.Errorf("a second after the last record, the group is %+v, %v", info, err)
 		}
 		m.stop(t)
-		if err := m.Run(t.Context(), j.handle); !errors.Is(err, ErrRan) {
+		if err := m.Run(t.Context(), j.handle); !errors.Is(err, consumer.ErrRan) {
 			t.Errorf("the second Run returned %v", err)
 		}
 		g.put(t, 1, 3, 3)
-		m = join(t, n.Client(), j.handle, WithStart(client.Latest()), WithCredit(1)) // the group exists
+		m = join(t, n.Client(), j.handle, consumer.WithStart(client.Latest()), consumer.WithCredit(1)) // the group exists
 		time.Sleep(time.Second)
 		m.stop(t)
 		if j.String() != "2 3" {
@@ -445,7 +439,7 @@ func TestStartLabelAndRunOnce(t *testing.T) {
 func TestBehindGrowsWhileDisconnected(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
 		link := testlink.New(testnet.Dialer(t))
-		m := join(t, n.Client(link.Option()), new(journal).handle)
+		m := join(t, n.Client(link.Option()), new(consumerJournal).handle)
 		time.Sleep(time.Minute)
 		if p := m.Progress(); len(p) != 1 || p[0].Behind != 0 {
 			t.Errorf("an idle member: %+v", p)
@@ -463,12 +457,12 @@ func TestBehindGrowsWhileDisconnected(t *testing.T) {
 
 // events is a hook of every kind.
 type events struct {
-	journal
+	consumerJournal
 	failedBeats atomic.Int32
 }
 
 func (e *events) note(format string, args ...any) {
-	var r Record
+	var r consumer.Record
 	r.Data = fmt.Appendf(nil, format, args...)
 	_ = e.handle(context.Background(), r)
 }
@@ -477,7 +471,7 @@ func (e *events) OnAssign(string)                                     { e.note("
 func (e *events) OnRelease(_ string, why error)                       { e.note("release(%v)", why) }
 func (e *events) OnCheckpoint(_ string, _ stream.Position, err error) { e.note("checkpoint(%v)", err) }
 
-func (e *events) OnHandle(ctx context.Context, _ []Record) (context.Context, func(error)) {
+func (e *events) OnHandle(ctx context.Context, _ []consumer.Record) (context.Context, func(error)) {
 	return context.WithValue(ctx, e, true), func(err error) { e.note("handled(%v)", err) }
 }
 
@@ -487,19 +481,19 @@ func (e *events) OnHeartbeat(err error) {
 	}
 }
 
-func TestHooks(t *testing.T) {
+func TestConsumerHooks(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, n *clienttest.Node, g *fakeGroup) {
 		g.put(t, 1, 1, 1)
 		var owner, standby events
-		a := join(t, n.Client(), func(ctx context.Context, _ Record) error {
+		a := join(t, n.Client(), func(ctx context.Context, _ consumer.Record) error {
 			if ctx.Value(&owner) == nil {
 				t.Error("the handler does not have the hook's context")
 			}
 			return nil
-		}, WithHooks(&owner))
+		}, consumer.WithHooks(&owner))
 		time.Sleep(time.Second / 2)
 		link := testlink.New(testnet.Dialer(t))
-		b := join(t, n.Client(link.Option()), nil, WithHooks(&standby))
+		b := join(t, n.Client(link.Option()), nil, consumer.WithHooks(&standby))
 		time.Sleep(time.Second)
 		link.Cut()
 		time.Sleep(10 * time.Second)

@@ -1,4 +1,4 @@
-package queue_test
+package client_test
 
 import (
 	"context"
@@ -28,7 +28,7 @@ type fixture struct {
 	q    *queue.Queue
 }
 
-func simulate(t *testing.T, test func(*testing.T, *fixture)) {
+func queueSimulate(t *testing.T, test func(*testing.T, *fixture)) {
 	t.Helper()
 	testnet.Simulate(t, func(t *testing.T) {
 		test(t, newFixture(t, testcluster.Start(t, broker.Config{AwaitChanges: true})))

@@ -1,4 +1,4 @@
-package queue_test
+package client_test
 
 import (
 	"context"
@@ -36,7 +36,7 @@ func counting(calls *atomic.Int64) queue.Handler {
 func TestHandlerEndsBeforeAnotherWorkerGetsItsRecord(t *testing.T) {
 	for name, stopping := range map[string]bool{"running": false, "within a long grace period": true} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(t *testing.T, f *fixture) {
+			queueSimulate(t, func(t *testing.T, f *fixture) {
 				c, link := f.linkedClient()
 				f.put(2)
 				started := make(chan context.Context, 3)
@@ -66,7 +66,7 @@ func TestHandlerEndsBeforeAnotherWorkerGetsItsRecord(t *testing.T) {
 }
 
 func TestRecordThatArrivesAfterItsTimeoutIsNotHandled(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		c, link := f.linkedClient()
 		var calls atomic.Int64
 		f.work(c, counting(&calls), queue.WithConcurrency(1), queue.WithVisibility(3*time.Second))
@@ -88,7 +88,7 @@ func TestRecordThatArrivesAfterItsTimeoutIsNotHandled(t *testing.T) {
 }
 
 func TestDelayedRecordHasOnlyTheRestOfItsTimeout(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		c, link := f.linkedClient()
 		started := make(chan context.Context, 1)
 		f.work(c, untilCanceled(started), queue.WithConcurrency(1), queue.WithVisibility(12*time.Second))
@@ -106,7 +106,7 @@ func TestDelayedRecordHasOnlyTheRestOfItsTimeout(t *testing.T) {
 }
 
 func TestIdleWorkerStartsARecordAtOnce(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		started := make(chan context.Context, 1)
 		f.work(f.c, untilCanceled(started), queue.WithVisibility(time.Second), queue.WithGrace(0))
 		time.Sleep(5*time.Second + time.Millisecond)
@@ -123,7 +123,7 @@ func TestIdleWorkerStartsARecordAtOnce(t *testing.T) {
 }
 
 func TestResultAfterALapseIsStillAcknowledged(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		c, link := f.linkedClient()
 		f.put(1)
 		started, finish := make(chan struct{}, 2), make(chan struct{})
@@ -145,7 +145,7 @@ func TestResultAfterALapseIsStillAcknowledged(t *testing.T) {
 }
 
 func TestRaisingTheQueuesTimeoutKeepsARecordHidden(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		f.must(errorOf(f.q.Update(f.ctx, queue.Settings{Visibility: new(2 * time.Second)})))
 		started := make(chan context.Context, 10)
 		f.work(f.c, untilCanceled(started), queue.WithGrace(0))
@@ -159,7 +159,7 @@ func TestRaisingTheQueuesTimeoutKeepsARecordHidden(t *testing.T) {
 }
 
 func TestPrefetchedRecordIsReleasedAfterTheTimeout(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		f.put(2)
 		var calls atomic.Int64
 		f.work(f.c, func(context.Context, queue.Record) error {
@@ -201,7 +201,7 @@ func TestHandlerOfAnExpiredRecordIsCanceled(t *testing.T) {
 
 // The client would wait 10 s for the lost call, which is longer than the record stays hidden.
 func TestLostExtensionIsRepeatedInTime(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		var calls atomic.Int32
 		c := f.node.Client(t, client.WithDialOptions(grpc.WithChainUnaryInterceptor(
 			func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {
@@ -235,7 +235,7 @@ func TestLostExtensionIsRepeatedInTime(t *testing.T) {
 // Most calls take longer than the worker waits for a silent node. The first one therefore costs a delivery,
 // but the worker must then stop canceling them.
 func TestWorkerAdaptsToSlowExtensions(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		var calls atomic.Int32
 		c := f.node.Client(t, client.WithDialOptions(grpc.WithChainUnaryInterceptor(
 			func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {

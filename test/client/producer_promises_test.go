@@ -1,4 +1,4 @@
-package producer_test
+package client_test
 
 import (
 	"bytes"
@@ -11,19 +11,12 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/clienttest"
-	"github.com/runnel-io/runnel/client/internal/testlink"
 	"github.com/runnel-io/runnel/client/producer"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/internal/testkit/testlink"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/stream"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // store puts one record and waits until it is stored.
 func store(t *testing.T, p *producer.Producer, key string) producer.Result {
@@ -33,7 +26,7 @@ func store(t *testing.T, p *producer.Producer, key string) producer.Result {
 	return r
 }
 
-func recreate(t *testing.T, n *clienttest.Node, shards int) {
+func producerRecreate(t *testing.T, n *clienttest.Node, shards int) {
 	t.Helper()
 	c := n.Client()
 	must(t, c.DeleteStream(t.Context(), "s"))
@@ -42,10 +35,10 @@ func recreate(t *testing.T, n *clienttest.Node, shards int) {
 }
 
 // A writer writes until ctx ends, and reports the size of each record that is stored.
-type writer func(ctx context.Context, t *testing.T, c *client.Client, stored func(bytes int))
+type producerWriter func(ctx context.Context, t *testing.T, c *client.Client, stored func(bytes int))
 
 // backlog is a producer that always has records of the given size.
-func backlog(cfg producer.Config, size int) writer {
+func backlog(cfg producer.Config, size int) producerWriter {
 	return func(ctx context.Context, t *testing.T, c *client.Client, stored func(int)) {
 		cfg.BufferRecords, cfg.BufferBytes = 2000, stream.MaxRecordBytes
 		p, data := newProducer(t, c, "s", cfg), make([]byte, size)
@@ -61,7 +54,7 @@ func backlog(cfg producer.Config, size int) writer {
 }
 
 // trickle offers 120 % of the quota in small puts, and so takes each token as it appears.
-func trickle(size int) writer {
+func trickle(size int) producerWriter {
 	return func(ctx context.Context, _ *testing.T, c *client.Client, stored func(int)) {
 		records := make([]client.Record, 24)
 		for i := range records {
@@ -80,7 +73,7 @@ func trickle(size int) writer {
 
 // shares runs two writers on one throttled shard for d, after the first has emptied its bucket. It
 // returns the part of the quota that each got.
-func shares(t *testing.T, d time.Duration, writers ...writer) (got [2]float64) {
+func shares(t *testing.T, d time.Duration, writers ...producerWriter) (got [2]float64) {
 	n := clienttest.Start(t, clienttest.WithQuotas())
 	n.Create("s", 1)
 	const warmUp = 6 * time.Second
@@ -110,7 +103,7 @@ func shares(t *testing.T, d time.Duration, writers ...writer) (got [2]float64) {
 func TestEveryWriterGetsAShare(t *testing.T) {
 	cases := []struct {
 		name          string
-		first, second writer
+		first, second producerWriter
 		least         float64
 	}{
 		{"equal producers", backlog(producer.Config{}, 10), backlog(producer.Config{}, 10), 0.25},
@@ -268,7 +261,7 @@ func TestProducerFindsTheShardsOfARecreatedStream(t *testing.T) {
 				c.cfg.Linger, c.cfg.Timeout = time.Second, 20*time.Second
 				p := newProducer(t, n.Client(), "s", c.cfg)
 				store(t, p, "old")
-				recreate(t, n, c.after)
+				producerRecreate(t, n, c.after)
 				if c.split {
 					must(t, admin.SplitShard(t.Context(), "s", stream.ShardName(0), stream.HashKey{Hi: 1 << 63}))
 					_, err := admin.WaitActive(t.Context(), "s")

@@ -1,4 +1,4 @@
-package queue_test
+package client_test
 
 import (
 	"slices"
@@ -14,7 +14,7 @@ import (
 )
 
 func TestDefinitions(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		for _, name := range []string{"q", "000000000000/us-east-1/q", "arn:aws:kinesis:us-east-1:000000000000:queue/q"} {
 			info, err := queue.New(f.c, name).Describe(f.ctx)
 			if err != nil || info.Name != "q" || info.Status != client.StatusActive || info.Visibility != 30*time.Second || info.MaxReceives != 6 {
@@ -59,8 +59,8 @@ func TestCreateWaitsUntilTheQueueDelivers(t *testing.T) {
 	})
 }
 
-func TestStartingPositions(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+func TestQueueStartingPositions(t *testing.T) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		f.putData([]byte("old"))
 		time.Sleep(time.Second)
 		between := time.Now()
@@ -81,7 +81,7 @@ func TestStartingPositions(t *testing.T) {
 }
 
 func TestLifeOfARecord(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		f.must(errorOf(f.q.Update(f.ctx, queue.Settings{MaxReceives: new(2)})))
 		f.put(1)
 		first := f.receive(f.q, 1)[0]
@@ -122,7 +122,7 @@ func TestLifeOfARecord(t *testing.T) {
 }
 
 func TestHandlesOfADeletedQueueAreRejected(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		f.put(1)
 		old, handle := f.q, f.receive(f.q, 1)[0].Handle
 		f.recreate()
@@ -138,7 +138,7 @@ func TestHandlesOfADeletedQueueAreRejected(t *testing.T) {
 }
 
 func TestReceiveLimits(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	queueSimulate(t, func(t *testing.T, f *fixture) {
 		for _, bad := range []queue.ReceiveOptions{{Limit: -1}, {Limit: queue.MaxBatch + 1}, {Wait: queue.MaxWait + 1}, {Visibility: new(13 * time.Hour)}} {
 			f.wantCode(errorOf(f.q.Receive(f.ctx, bad)), stream.CodeValidation)
 		}

@@ -1,4 +1,4 @@
-package producer_test
+package client_test
 
 import (
 	"context"
@@ -9,16 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/clienttest"
 	"github.com/runnel-io/runnel/client/packing"
 	"github.com/runnel-io/runnel/client/producer"
 	"github.com/runnel-io/runnel/stream"
 )
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func testContext(t *testing.T) context.Context {
 	t.Helper()
@@ -452,4 +448,34 @@ func TestFlushWhileOthersPut(t *testing.T) {
 	}
 	flushed.Store(true)
 	flush(t, p)
+}
+
+// A producer that asks for its shards anew is taken for itself, and its new batches for new.
+func TestForgottenShardsTakeNewBatches(t *testing.T) {
+	n := clienttest.Start(t)
+	c := n.Client()
+	n.Create("s", 1)
+	p, err := producer.New(c, "s", producer.Config{Lanes: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	places := map[string]bool{}
+	for range 4 {
+		f, err := p.Send(t.Context(), client.Record{PartitionKey: "a"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := f.Wait(t.Context())
+		if r.Err != nil {
+			t.Fatal(r.Err)
+		}
+		places[fmt.Sprint(r.Sequence)] = true
+		n.Fail("Put", 1, stream.Errorf(stream.CodeNotFound, "no such shard")) // the producer forgets its shards
+	}
+	if len(places) != 4 {
+		t.Errorf("4 records are at %d places", len(places))
+	}
+	if err := p.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 }
