@@ -34,7 +34,8 @@ SIZED := ^(TestLeaderKills|TestCatchUp|TestGroups|TestPowerCuts|TestIdle)$$
 
 # The packages below RACE_IN that start a goroutine or use a lock, an atomic or a channel, in their source or their tests.
 RACE_IN ?= .
-RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' -- $(patsubst %,'%/*.go',$(RACE_IN)) ':!*.pb.go' ':!test' ':!bench/peers' ':!deploy' ':!examples' | \
+RACE_NOT := $(patsubst %,':!%/',$(filter-out test/client,$(wildcard test/*)))
+RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' -- $(patsubst %,'%/*.go',$(RACE_IN)) ':!*.pb.go' $(RACE_NOT) ':!bench/peers' ':!deploy' ':!examples' | \
 	xargs -n1 dirname | sort -u | sed 's,^,./,')
 
 # Tests that run the binary use this one and do not build their own.
@@ -115,7 +116,7 @@ test-release: build ## compatibility with the releases: Go API, protobuf, flags,
 # allocation above 64 KiB. Clearing that memory in place avoids page faults.
 race: ## the concurrent packages under the race detector; RACE_IN="FOLDER..." for some, RACE_TAGS=integration for more tests
 	CGO_ENABLED=1 GORACE="atexit_sleep_ms=100 clear_shadow_mmap_threshold=33554432" \
-		$(GO) test -race -tags grpcnotrace,pebblegozstd,$(RACE_TAGS) -short -count=1 -timeout 30m $(RACE)
+		$(GO) test -race -tags grpcnotrace,pebblegozstd,$(RACE_TAGS) -count=1 -timeout 30m $(RACE)
 
 test-clients: build ## SDKs against one node and three; boto3, the AWS CLI, Terraform, Flink and consumer libraries against three
 	test/clients/run.sh bin/runnel

@@ -80,6 +80,7 @@ func (s *mixedShard) putBlock(form blockmix.Form) {
 }
 
 func TestReadLimitsCountExpandedRecords(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	withMixedShard(t, func(t *testing.T, s *mixedShard) {
 		rng := testenv.Rand(t)
 		for range 300 {

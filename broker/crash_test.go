@@ -160,6 +160,7 @@ func operations() []operation {
 // and nothing that was acknowledged is lost on the way. What was not synced is
 // lost, kept, or lost in part.
 func TestCrashAtEveryStep(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	percents := testenv.Size([]int{0}, []int{0, 50, 100})
 	for _, op := range operations() {
 		for _, kept := range percents {
@@ -233,6 +234,7 @@ func waitSettled(n *node) {
 
 // Crashes may follow each other, one operation another.
 func TestCrashAgainAndAgain(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for seed := range testenv.Size[uint64](2, 6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/core/spans"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -171,6 +172,7 @@ func (c *copying) checkReadOnly() {
 }
 
 func TestCopyIsReadAsItsSource(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	withCopy(t, func(t *testing.T, c *copying) {
 		c.fill()
 		c.check()
@@ -223,6 +225,7 @@ func TestCompetingCopiersStoreEachRecordOnce(t *testing.T) {
 }
 
 func TestCopiedRecordsExpireByTheSourcesTimes(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	withCopy(t, func(t *testing.T, c *copying) {
 		c.fill()
 		c.must(c.Mirrors().Promote(t.Context(), c.id.Stream))
@@ -311,6 +314,7 @@ func TestCopyRepeatsReshardsInAnyOrder(t *testing.T) {
 }
 
 func TestCopyRejectsBadInput(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	withCopy(t, func(t *testing.T, c *copying) {
 		_, err := c.Mirrors().Create(t.Context(), c.definition("neighbor"))
 		c.wantCode("a local stream's name", err, stream.CodeInUse)

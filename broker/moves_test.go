@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -174,6 +175,7 @@ func TestMoveDelaysCallsAndFailsNone(t *testing.T) {
 }
 
 func TestMoveSurvivesACrashAtEveryStep(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	t.Parallel()
 	for _, at := range []fault.Point{fault.MoveBegun, fault.MovePrepared, fault.MoveFenced, fault.MoveAdopted, fault.MoveRecorded} {
 		var armed atomic.Bool

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -19,6 +20,7 @@ const knownWithin = time.Second - 300*time.Millisecond
 // out, in simulated time: what is measured follows from the cluster's own timers and the
 // network's delays, not from the machine.
 func TestLockedOutKeysAreKnownInTime(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for seed := range uint64(3) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newSimWorld(t, seed, func(fs storage.FS) storage.FS { return fs })

@@ -41,6 +41,7 @@ const (
 // streams resharded, shards moved, and segments expire. RUNNEL_SIM_PARTITIONS and
 // RUNNEL_SIM_POWER_CUTS say how many at least. Package seeded says what RUNNEL_SIM_SEED repeats.
 func TestSimulation(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	partitions, cuts := number(t, "RUNNEL_SIM_PARTITIONS", testenv.Size(10, 30)), number(t, "RUNNEL_SIM_POWER_CUTS", 0)
 	partitions = max(partitions, simPartitions*cuts/simCuts)
 	var total simTally
@@ -63,6 +64,7 @@ func judgedSimWorld(t *testing.T, seed uint64) func() (simTally, error) {
 // TestSimulationNoticesALie proves that TestSimulation would notice a sync that was
 // left out: the same on disks that do not sync the log.
 func TestSimulationNoticesALie(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	lie := func(fs storage.FS) storage.FS {
 		return faultfs.DropSyncsOf(fs, func(path string) bool { return strings.HasSuffix(path, ".log") })
 	}

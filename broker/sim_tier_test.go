@@ -238,6 +238,7 @@ func inTieredWorld(t *testing.T, localBytes func(*simNode) int64, scene func(*si
 
 // Only one node has a budget, and it also holds for the groups that other nodes lead.
 func TestFollowersBudgetIsMet(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	const budget = 4 << 10
 	small := func(w *simWorld) *simNode { return w.ever()[2] }
 	inTieredWorld(t, func(n *simNode) int64 {

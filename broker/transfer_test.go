@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 )
 
 // The controller moves leaders on a healthy cluster, for example after the key-value groups are created.
 func TestLeadershipTransferFailsNoWrite(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	withTrio(t, func(t *testing.T, c trio) {
 		moving, stop := context.WithCancel(t.Context())
 		var writers sync.WaitGroup

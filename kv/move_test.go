@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/internal/testkit/simcluster"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/kv/internal/mover"
 	"github.com/runnel-io/runnel/kv/internal/rowform"
 	"github.com/runnel-io/runnel/kv/internal/slots"
@@ -84,6 +85,7 @@ func (w *world) noSpareCopies(context.Context) (err error) {
 }
 
 func TestCrashAtEveryStepOfAMove(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	t.Parallel()
 	for _, victims := range []string{"the mover", "all nodes"} {
 		t.Run(victims, func(t *testing.T) {
@@ -229,6 +231,7 @@ func TestAMoveAbortsForABackupOrAFullDisk(t *testing.T) {
 }
 
 func TestALargeSlotStays(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	inWorld(t, &world{size: 1, kv: Config{groups: 2}}, func(t *testing.T, w *world) {
 		for i := range mover.MaxSlotBytes / MaxValueBytes {
 			commit(t, w.at(0), put(strconv.Itoa(i), strings.Repeat("v", MaxValueBytes)))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/testkit/simcluster"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -101,6 +102,7 @@ func TestEventsWaitForAMissingStreamUpToTheLimit(t *testing.T) {
 }
 
 func TestEventsKeepTheirOrderThroughThrottlingAndResharding(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	t.Run("single", func(t *testing.T) { throttleAndReshard(t, 1) })
 	t.Run("packed", func(t *testing.T) { throttleAndReshard(t, 30) })
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/testkit/seeded"
 	"github.com/runnel-io/runnel/internal/testkit/simcluster"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/kv/internal/rowform"
 	"github.com/runnel-io/runnel/kv/internal/slots"
 	"github.com/runnel-io/runnel/raftlog"
@@ -33,6 +34,7 @@ const simPartitions = 10
 // RUNNEL_SIM_PARTITIONS and RUNNEL_SIM_POWER_CUTS set the minimum numbers of faults. Package seeded
 // explains RUNNEL_SIM_SEED.
 func TestSimulation(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	partitions := max(simcluster.EnvNumber(t, "RUNNEL_SIM_PARTITIONS", simPartitions), 2*simcluster.EnvNumber(t, "RUNNEL_SIM_POWER_CUTS", 0))
 	tallies := seeded.Run(t, (partitions+simPartitions-1)/simPartitions, func(world *testing.T, seed uint64) func() (tally, error) {
 		if t.Failed() { // one failing seed is enough

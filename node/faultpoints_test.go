@@ -107,6 +107,7 @@ var (
 // order, once, and the same on all replicas.
 func TestFaultPoints(t *testing.T) {
 	testenv.IntegrationOnly(t)
+	testenv.Slow(t)
 	all := declared(t)
 	scenes := map[string]func(*testing.T){
 		"log and state": crashInLog,

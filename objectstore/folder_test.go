@@ -99,6 +99,7 @@ func startAzure(t *testing.T) string {
 
 func startGoogle(t *testing.T) string {
 	testenv.IntegrationOnly(t)
+	testenv.Slow(t) // the server takes minutes to compile, so CI does not install it
 	at := deliverytest.Google(t)
 	response, err := http.Post(at+"/storage/v1/b?project=test", "application/json", strings.NewReader(`{"name":"tier"}`))
 	noError(t, err)

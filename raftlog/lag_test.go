@@ -89,6 +89,7 @@ func (three *threesome) follow(t *testing.T) {
 // applied. Nothing of that is ever committed, and it must not keep the node from
 // hearing what another leader has to say.
 func TestLargeStaleTail(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		three := startThree(t, 7, raftlog.Truncation{})
 		defer three.close()
@@ -121,6 +122,7 @@ func leaveTail(t *testing.T, g *raftlog.Group, entries uint64, size int) {
 // the log. One whose tail ended just where the snapshot does is still sent others, until an
 // entry comes, and follows from there.
 func TestStaleTailAndSnapshot(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for _, tail := range []uint64{1, 15, 31, 33, 34, 35, 100} { // around the index of the snapshot
 		t.Run(fmt.Sprint(tail), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

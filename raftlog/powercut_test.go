@@ -96,6 +96,7 @@ var cutGroups = []raftlog.GroupID{0, 7}
 // starting from what the one before has left. Nothing that was acknowledged or
 // applied may be missing afterwards, and nothing else be there.
 func TestPowerCuts(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	done, floor, err := powerCuts(t, testenv.Seed(t), *cuts, func(fs storage.FS) storage.FS { return fs })
 	if err != nil {
 		t.Fatalf("after cut %d: %v", done, err)
@@ -109,6 +110,7 @@ func TestPowerCuts(t *testing.T) {
 // TestPowerCutsNoticeALie proves that TestPowerCuts would notice a sync that was
 // left out: the same on a disk that syncs nothing.
 func TestPowerCutsNoticeALie(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for seed := range uint64(5) {
 		done, _, err := powerCuts(t, seed, 20, faultfs.DropSyncs)
 		if err == nil {

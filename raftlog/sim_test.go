@@ -37,6 +37,7 @@ const (
 // restarts of groups, in simulated time. RUNNEL_SIM_PARTITIONS says how many
 // partitions. Package seeded says what RUNNEL_SIM_SEED repeats.
 func TestSimulation(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	partitions := testenv.Size(20, 60)
 	if s := os.Getenv("RUNNEL_SIM_PARTITIONS"); s != "" {
 		n, err := strconv.Atoi(s)
@@ -61,6 +62,7 @@ func judgedWorld(t *testing.T, seed uint64) func() (tally, error) {
 // TestSimulationNoticesALie proves that TestSimulation would notice a sync that
 // was left out: the same on disks that do not sync the log.
 func TestSimulationNoticesALie(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	lie := func(fs storage.FS) storage.FS {
 		return faultfs.DropSyncsOf(fs, func(path string) bool { return strings.HasSuffix(path, ".log") })
 	}

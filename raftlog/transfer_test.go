@@ -227,6 +227,7 @@ func (p *pair) wasSent(times int) {
 // installation, and that of the sender at every point at which its log becomes
 // shorter. What is left must start, have all that it had, and catch up.
 func TestPowerCutsOfTransfers(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for _, id := range []raftlog.GroupID{0, 7} {
 		for i, point := range []fault.Point{
 			fault.SpoolBegun, fault.SpoolWritten, fault.InstallLowered, fault.InstallIngested, fault.InstallFlushed, fault.InstallRestored,
@@ -313,6 +314,7 @@ func cutReceiver(t *testing.T, id raftlog.GroupID, point fault.Point, cfg storag
 // TestPowerCutsOfSenders: what was acknowledged is there wherever the power of the
 // node that leads fails.
 func TestPowerCutsOfSenders(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for _, point := range []fault.Point{fault.SnapshotTaken, fault.PrefixCut} {
 		t.Run(string(point), func(t *testing.T) {
 			p := newPair(t, 7)

@@ -54,7 +54,10 @@ func rowValue(i int) string { return strings.Repeat(fmt.Sprintf("value%04d", i),
 // TestFlippedBits flips bits of every file. What is read afterwards is either
 // what was written or an error; only the end of the log of a killed process may
 // be missing, which raftlog's marks notice.
-func TestFlippedBits(t *testing.T) { onBothLogs(t, testFlippedBits) }
+func TestFlippedBits(t *testing.T) {
+	testenv.SlowUnderRace(t)
+	onBothLogs(t, testFlippedBits)
+}
 
 func testFlippedBits(t *testing.T, open opener) {
 	each := testenv.Size[int64](3, 8) // flips per file
@@ -159,7 +162,10 @@ func noticed(t *testing.T, fs FS, clean bool, where string) bool {
 // TestMissingFiles takes files away or cuts their ends off, one by one. The
 // store says so, or holds all that was written; only the newest log of a killed
 // process takes its rows along, which raftlog's marks notice.
-func TestMissingFiles(t *testing.T) { onBothLogs(t, testMissingFiles) }
+func TestMissingFiles(t *testing.T) {
+	testenv.SlowUnderRace(t)
+	onBothLogs(t, testMissingFiles)
+}
 
 func testMissingFiles(t *testing.T, open opener) {
 	for _, clean := range []bool{true, false} {

@@ -4,12 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
 // TestLogsAreNotWrittenAgainAndAgain: each flush adds to the ends of three logs. A table with all three
 // would have the logs between them merged with it, however long they are: here ten times what was put.
 func TestLogsAreNotWrittenAgainAndAgain(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	onBothLogs(t, testLogsAreNotWrittenAgainAndAgain)
 }
 

@@ -52,6 +52,7 @@ func modelConfig(fs FS) Config {
 // the prefix includes everything that was synced. The first life of a store switches to the journal.
 // Each later one starts from a crash of the one before, so recovery is interrupted as well.
 func TestJournalModel(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for seed := range testenv.Size[uint64](1, 10) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			rng, points := rand.New(rand.NewPCG(seed, 1)), map[fault.Point]bool{}
@@ -61,7 +62,7 @@ func TestJournalModel(t *testing.T) {
 				m := &journalModel{t: t, rng: rng, cutRNG: rand.New(rand.NewPCG(rng.Uint64(), 2)), points: points}
 				images := m.live(image)
 				for i, image := range images {
-					if !testing.Short() || i%8 == 0 {
+					if !testenv.Race() || i%8 == 0 {
 						image.check(t)
 						cuts++
 					}

@@ -14,6 +14,7 @@ import (
 // close, which replace the list of tables, and keeps some of what was not synced.
 // The store must open.
 func TestPowerCutAmidOpening(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	used := NewCrashableMem()
 	s := open(t, Config{Dir: "data", FS: used})
 	set(t, s, true, "a", "1")

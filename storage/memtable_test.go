@@ -3,6 +3,8 @@ package storage
 import (
 	"fmt"
 	"testing"
+
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // What is committed without a sync before a new memtable survives with a later
@@ -32,6 +34,7 @@ func testNewMemtableKeepsTheOrder(t *testing.T, open opener) {
 
 // Memtables take nothing off the cache that is meant for tables.
 func TestCacheBesideMemtables(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	const mib = 1 << 20
 	s := open(t, Config{Dir: "data", FS: NewCrashableMem(), MemtableBytes: mib, BlockCacheBytes: mib})
 	defer mustClose(t, s)

@@ -20,6 +20,7 @@ import (
 // A range delete gives the space back although nothing is written after it: a
 // full disk must become free when something is deleted.
 func TestDeletedSpaceComesBack(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, Config{Dir: "data", FS: NewCrashableMem(), MemtableBytes: 1 << 20})
 		defer mustClose(t, s)
@@ -51,6 +52,7 @@ func TestDeletedSpaceComesBack(t *testing.T) {
 // would leave the delete in a level above them, as long as other tables can move.
 func TestSpaceAmidLiveBlocksComesBack(t *testing.T) {
 	testenv.IntegrationOnly(t)
+	testenv.Slow(t)
 	const segments, old, nearlyAll = 48, 12, 40 // the old ones have left level 0
 	for name, c := range map[string]struct {
 		shards                            uint32 // that are deleted
@@ -130,6 +132,7 @@ func deleteShards(t *testing.T, s *Store, segments uint64, shards uint32) {
 
 // Close comes at the moment at which a sweep begins, so that it meets it at any step.
 func TestCloseAmidASweep(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for range 10 {
 		synctest.Test(t, func(t *testing.T) {
 			s := open(t, Config{Dir: "data", FS: NewCrashableMem(), MemtableBytes: testMemtable})

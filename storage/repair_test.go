@@ -72,6 +72,7 @@ func TestReplaceYieldsToLaterWrites(t *testing.T) {
 }
 
 func TestRewriteKeepsWritesThatRunBesideIt(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	onBothLogs(t, func(t *testing.T, open opener) {
 		disk, rng := NewCrashableMem(), testenv.Rand(t)
 		var mu sync.Mutex
@@ -140,6 +141,7 @@ func TestRewriteDoesNotUndoAnExcise(t *testing.T) {
 }
 
 func TestScrubChecksEveryByteOfATable(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	disk := NewCrashableMem()
 	s := open(t, Config{Dir: "data", FS: disk})
 	defer mustClose(t, s)

@@ -73,6 +73,7 @@ func TestWhatIsStoredIsNotWrittenAgain(t *testing.T) {
 }
 
 func TestCompactionsWaitForSeveralFlushes(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, Config{Dir: "data", FS: NewCrashableMem(), MemtableBytes: testMemtable})
 		defer mustClose(t, s)

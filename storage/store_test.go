@@ -196,6 +196,7 @@ func TestReserveIsNotGuessed(t *testing.T) {
 // TestPowerCuts cuts the power after random numbers of synced commits, loses a
 // random part of what was not synced, and wants every synced batch back whole.
 func TestPowerCuts(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	cuts, synced, err := powerCuts(testenv.Size(20, 60), func(fs FS) FS { return fs })
 	if err != nil {
 		t.Fatal(err)
@@ -208,6 +209,7 @@ func TestPowerCuts(t *testing.T) {
 // TestPowerCutsNoticeALie proves that TestPowerCuts would notice a sync that was
 // left out.
 func TestPowerCutsNoticeALie(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	cuts, _, err := powerCuts(60, faultfs.DropSyncs)
 	if err == nil {
 		t.Fatal("a disk that syncs nothing has passed")

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // holds reports whether any journal or value file contains the bytes.
@@ -29,6 +31,7 @@ func (v *valueStore) holds(value []byte) bool {
 }
 
 func TestDeletedValuesLeaveTheDiskWithinThreeDays(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for name, restarts := range map[string]bool{"running": false, "with restarts": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/storage/faultfs"
 	"github.com/runnel-io/runnel/storage/key"
 )
@@ -26,6 +27,7 @@ var valueSeeds = flag.Uint64("value-seeds", 4, "number of seeds for TestValuesMo
 // or an ingest makes, and at each of their fault points. What is left must be a
 // state of the map that is no older than the last sync, and must leak no space.
 func TestValuesModel(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	passed := map[fault.Point]int{}
 	var cuts, ran uint64
 	for seed := range *valueSeeds {

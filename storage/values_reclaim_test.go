@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/storage/faultfs"
 )
 
@@ -31,6 +32,7 @@ func (v *valueStore) wantSize(rows blockRows) {
 }
 
 func TestValueSpaceComesBackAndTheStoreIdles(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for name, c := range map[string]struct {
 		deleted                 uint32 // of 8 groups
 		crowded, restart, stays bool

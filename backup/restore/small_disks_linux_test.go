@@ -55,6 +55,7 @@ func smallDisks(t *testing.T, n, spareMiB int) []string {
 // The backup has 120 MiB, and a disk has space for 105. No node can ever hold everything.
 func TestBackupLargerThanAnyDisk(t *testing.T) {
 	testenv.IntegrationOnly(t)
+	testenv.Slow(t)
 	inMountNamespace(t, func(t *testing.T) {
 		old, l, to := start(t, 1, t.TempDir(), withGroups(12)), newLedger(), backup.Dir(t.TempDir())
 		old.create(t, "s", 12)

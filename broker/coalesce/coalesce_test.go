@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -74,6 +75,7 @@ func TestIdleMeansNoDelay(t *testing.T) {
 }
 
 func TestAnEntryIsBounded(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for name, c := range map[string]struct {
 		batches []Batch
 		records []int // of each entry

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -416,6 +417,7 @@ func TestAnIdleGroupsTimeAdvances(t *testing.T) {
 
 // Looking up the shards of many segments does not take one long pass.
 func TestAPassIsBounded(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	trimming(t, func(r *trimRig) {
 		const n = expiriesAtOnce + 10
 		for range n {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -228,6 +229,7 @@ func TestNothingIsAskedAfterClose(t *testing.T) {
 }
 
 func TestOnlySoManyKeysAreKept(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		f := start(t)
 		for i := range 3 * most {

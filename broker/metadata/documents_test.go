@@ -56,6 +56,7 @@ func TestDocumentsAreBounded(t *testing.T) {
 
 // One account can not take the room of the others.
 func TestAccountsHaveTheirShare(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	w := newWorld(t)
 	w.init(1)
 	value := make([]byte, MaxDocumentBytes)

@@ -86,6 +86,7 @@ func (c *trio) lose() {
 // TestCatchUpDropsWhatIsGone: what was trimmed or purged meanwhile goes, and what lies
 // between is not sent for that.
 func TestCatchUpDropsWhatIsGone(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	inTrio(t, func(t *testing.T, c *trio, n *member) {
 		c.put(400)
 		c.away(n)
@@ -105,6 +106,7 @@ func TestCatchUpDropsWhatIsGone(t *testing.T) {
 // TestCatchUpOfALeaderThatWas: blocks that it alone has stored go. One that is aimed at
 // a closed segment would stay if that were kept, so everything is sent then.
 func TestCatchUpOfALeaderThatWas(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for name, test := range map[string]struct {
 		segment func(current uint64) uint64
 		sent    []byte
@@ -151,6 +153,7 @@ func TestCatchUpOfALeaderThatWas(t *testing.T) {
 // TestCatchUpWithEverything: of a replica that was erased, one whose program makes no
 // offers, and one whose offers are not understood.
 func TestCatchUpWithEverything(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for name, edit := range map[string]func(n *member) error{
 		"erased": func(n *member) error { return n.host.Erase(1, n.m) },
 		"older":  func(n *member) error { n.with(func() { n.offer = func([]byte) []byte { return nil } }); return nil },
@@ -175,6 +178,7 @@ func TestCatchUpWithEverything(t *testing.T) {
 // TestCatchUpAfterAnOfferThatHoldsNoMore: the replica is erased between its offer and the
 // stream, which it then refuses.
 func TestCatchUpAfterAnOfferThatHoldsNoMore(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	inTrio(t, func(t *testing.T, c *trio, n *member) {
 		c.put(100)
 		c.same(n)
@@ -202,6 +206,7 @@ func TestCatchUpAfterAnOfferThatHoldsNoMore(t *testing.T) {
 // TestCatchUpWithTooManyGaps: a deleted shard has shared more segments with a living
 // one than an ingest may have gaps.
 func TestCatchUpWithTooManyGaps(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	inTrio(t, func(_ *testing.T, c *trio, n *member) {
 		const segments = snapshot.MaxGaps + 2 // the last is not closed
 		for segment := range uint64(segments) {
@@ -223,6 +228,7 @@ func TestCatchUpWithTooManyGaps(t *testing.T) {
 // TestCatchUpAfterQuarantine: a replica with a wrong block keeps nothing, though it was
 // restarted since; once it is replaced or erased it offers again.
 func TestCatchUpAfterQuarantine(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for _, name := range []string{"replaced", "erased"} {
 		t.Run(name, func(t *testing.T) {
 			inTrio(t, func(t *testing.T, c *trio, n *member) {

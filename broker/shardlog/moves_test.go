@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/broker/internal/shardstate"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -65,6 +66,7 @@ func TestRowsOfShardsFollow(t *testing.T) {
 // TestRowsDependOnEntriesAlone: replicas that apply the same entries in other batches, and
 // one that starts anew between them, have the same rows, byte for byte.
 func TestRowsDependOnEntriesAlone(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	const shards, entries = 40, 400
 	leader := newReplica(t, 0)
 	specs := make([]ShardSpec, shards)

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -13,6 +14,7 @@ import (
 // During a rolling upgrade, replicas of different releases apply the same log and must store the
 // same rows. The digests were computed by running this test in the first release.
 func TestOldLogsGiveTheReleasedRows(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for seed, want := range []string{"fefc56e12921960b", "292453a3a72e3a07", "0f8fc65b6f0d2485"} {
 		r, rng, digest := newReplica(t, 0), rand.New(rand.NewPCG(uint64(seed), 1)), sha256.New()
 		at := Stamp{1, 1000}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -45,7 +46,10 @@ func (r *replica) rowsIn(lo, hi []byte) (n int) {
 }
 
 // TestPackedBlocksCostNoRows is what packs are for.
-func TestPackedBlocksCostNoRows(t *testing.T) { inBothLayouts(t, testPackedBlocksCostNoRows) }
+func TestPackedBlocksCostNoRows(t *testing.T) {
+	testenv.SlowUnderRace(t)
+	inBothLayouts(t, testPackedBlocksCostNoRows)
+}
 
 func testPackedBlocksCostNoRows(t *testing.T, r *replica) {
 	var specs []ShardSpec
@@ -306,6 +310,7 @@ func TestRowsOfPacks(t *testing.T) {
 // TestCatchUpWithPacks: closed segments of packs stay, too, but for the packs of a stream that
 // has gone. Runs that are open come with the snapshot.
 func TestCatchUpWithPacks(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	t.Run("old", func(t *testing.T) { testCatchUpWithPacks(t, Packed(ClassDay)) })
 	t.Run("indexed", func(t *testing.T) { testCatchUpWithPacks(t, Indexed(ClassDay)) })
 }

@@ -290,6 +290,7 @@ func TestEvictionDuringARead(t *testing.T) {
 // TestTierModel evicts segments of all layouts in any order while retention changes interleave the
 // classes, and compares reads with a list of what was put.
 func TestTierModel(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for seed := range uint64(testenv.Size(12, 300)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			x, rng := withTier(newReplica(t, 0)), rand.New(rand.NewPCG(seed, 0))
@@ -391,6 +392,7 @@ func (x *tiered) compare(rng *rand.Rand, shard stream.ShardID, all []got) {
 }
 
 func TestCatchUpSendsNoEvictedBlocks(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t)
 		c.put(60)

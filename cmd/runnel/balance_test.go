@@ -99,6 +99,7 @@ func TestBalanceSeparatesBusyShardsAndNamesHotOnes(t *testing.T) {
 
 func TestBalanceSpreadsPeriodicFlushes(t *testing.T) {
 	testenv.IntegrationOnly(t)
+	testenv.Slow(t)
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
 		startDev(t, t.TempDir(), "--nodes", "3", "--quotas", "off", "--log-level", "error")

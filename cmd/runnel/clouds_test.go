@@ -63,6 +63,7 @@ func lake(t *testing.T, to string) destination.Archive {
 
 func TestDeliveryToGoogle(t *testing.T) {
 	testenv.IntegrationOnly(t)
+	testenv.Slow(t) // the server takes minutes to compile, so CI does not install it
 	at := deliverytest.Google(t)
 	answer, err := http.Post(at+"/storage/v1/b?project=test", "application/json", strings.NewReader(`{"name":"all"}`))
 	if err != nil || answer.StatusCode != http.StatusOK || answer.Body.Close() != nil {

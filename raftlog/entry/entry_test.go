@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 func draw() *rapid.Generator[Entry] {
@@ -90,6 +92,7 @@ func TestBuilder(t *testing.T) {
 // TestFlippedBits wants every flipped bit and every length but the right one to
 // be noticed.
 func TestFlippedBits(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	b := Encode(Entry{Term: 3, Command: []byte("command"), Rows: []Row{{[]byte("k1"), []byte("v1")}, {[]byte("k2"), []byte("v2")}}}).Bytes()
 	check := func(b []byte) error {
 		p, err := Parse(b)

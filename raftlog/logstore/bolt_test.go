@@ -86,6 +86,7 @@ func boltOutcome(t *testing.T, c Config, where string) error {
 // TestFlippedFile flips bits in every region of the file: the heads of all pages
 // densely, all else here and there.
 func TestFlippedFile(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	c, content := boltFile(t)
 	if err := boltOutcome(t, c, "nothing"); err != nil {
 		t.Fatal(err)

@@ -231,6 +231,7 @@ func testLostVote(t *testing.T, version uint32) {
 
 // TestDamagedWatermark damages the mark itself.
 func TestDamagedWatermark(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	const path = "data/group-7.watermark"
 	fs := killed(t, journalVersion)
 	size, err := faultfs.Size(fs, path)

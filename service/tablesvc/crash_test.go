@@ -29,6 +29,7 @@ func reshard(t *testing.T, c *client.Client, shards int) {
 // Each of three nodes is killed in turn while the destination is resharded. The calls must be
 // linearizable, and the stream must hold each applied write once, in order.
 func TestWritesAndChangesSurviveKillsAndReshards(t *testing.T) {
+	testenv.Slow(t)
 	runnel := processes.Runnel(t)
 	t.Parallel()
 	nodes := processes.StartCluster(t, runnel, 3)

@@ -27,6 +27,7 @@ func slowScrub(on *atomic.Bool) func(string) func() {
 }
 
 func TestSharedTableIsRebuiltAfterLongVerifications(t *testing.T) {
+	testenv.Slow(t)
 	var slow atomic.Bool
 	simulate(t, 3, current, func(cfg *node.Config) { cfg.FS = faultfs.HookReads(cfg.FS, slowScrub(&slow)) }, func(c *cluster) {
 		defer slow.Store(false)

@@ -32,6 +32,7 @@ func contend(t *testing.T, writers ...write) []float64 {
 }
 
 func TestLargeWritesAreNotStarved(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	small := write{1, 1100, 1}
 	for name, writers := range map[string][]write{
 		"a batch of many records":  {small, {500, 5000, 0.02}},

@@ -45,6 +45,7 @@ func (b *bucket) Objects(t *testing.T) map[string][]byte { return deliverytest.O
 // opener makes buckets of a server.
 func opener(t *testing.T) func(t *testing.T) (*bucket, *deliverytest.Network) {
 	testenv.IntegrationOnly(t)
+	testenv.Slow(t) // the server takes minutes to compile, so CI does not install it
 	at := deliverytest.Google(t)
 	return func(t *testing.T) (*bucket, *deliverytest.Network) {
 		name := "b" + strings.ToLower(strings.NewReplacer("/", "-", "_", "-").Replace(t.Name()))

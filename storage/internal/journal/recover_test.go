@@ -89,6 +89,7 @@ func checkValues(t testing.TB, cfg Config, records []appended) {
 // TestPowerCuts cuts the power before every file operation, keeping random pages of what was not
 // synced. Each life of the writer ends at a random operation, with a kill or a power cut.
 func TestPowerCuts(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	for seed := range testenv.Size[uint64](16, 500) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			m := model{t: t, rng: rand.New(rand.NewPCG(seed, 0)), disk: vfs.NewCrashableMem(), aligned: seed%2 == 0}
@@ -179,6 +180,7 @@ func names(err error, path string) bool {
 
 // TestFlippedBits flips every bit. Only the last record can pass for a torn tail.
 func TestFlippedBits(t *testing.T) {
+	testenv.SlowUnderRace(t)
 	cfg, records := threeFiles(t)
 	for file := uint32(1); file <= 3; file++ {
 		for bit := range 8 * len(readFile(t, cfg, file)) {

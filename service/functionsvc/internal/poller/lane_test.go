@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/invoker"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/mapping"
 	"github.com/runnel-io/runnel/stream"
@@ -201,7 +202,7 @@ func TestLanesAreIndependentAndResumeSeparately(t *testing.T) {
 }
 
 func TestPayloadLimit(t *testing.T) {
-	if testing.Short() {
+	if testenv.Race() {
 		t.Skip("decodes 20 MB of JSON")
 	}
 	simulate(t, func(w *world) {

@@ -89,6 +89,7 @@ func TestLifecycle(t *testing.T) {
 // TestKillAfterEveryCall interrupts each operation of each type after each of its calls and saves.
 func TestKillAfterEveryCall(t *testing.T) {
 	testenv.IntegrationOnly(t)
+	testenv.Slow(t)
 	h := start(t, 1)
 	h.eachCase(func(c testCase) {
 		for calls, markers := 1, h.testOwnership(c); h.testKills(c, calls, markers); {
