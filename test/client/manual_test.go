@@ -46,7 +46,7 @@ func TestPromisesNameExistingTests(t *testing.T) {
 	page, err := os.ReadFile("../../docs/client-promises.md")
 	must(t, err)
 	declared, declaration := map[string]bool{}, regexp.MustCompile(`(?m)^func (Test\w+)\(`)
-	for _, tree := range []string{"client", "api/grpcapi", "broker", "cmd/runnel", "node", "service", "test/client", "test/release"} {
+	for _, tree := range []string{"client", "api", "broker", "cmd/runnel", "node", "service", "test/client", "test/release"} {
 		must(t, filepath.WalkDir(filepath.Join("../..", tree), func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, "_test.go") {
 				return err

@@ -47,7 +47,7 @@ var (
 
 // plantedPackages are the packages in internal/lib/planted/suites.txt.
 var plantedPackages = []string{
-	"storage", "raftlog", "cluster/controller", "kv", "broker", "api/grpcapi/internal/nodetest", "test/client", "node",
+	"storage", "raftlog", "cluster/controller", "kv", "broker", "api/internal/nodetest", "test/client", "node",
 	"service/queuesvc/internal/simulation", "test/damage", "test/clientsim",
 }
 

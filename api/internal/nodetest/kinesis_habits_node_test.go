@@ -1,4 +1,4 @@
-package kinesis_test
+package nodetest
 
 import (
 	"fmt"

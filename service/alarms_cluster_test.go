@@ -1,4 +1,4 @@
-package alarm_test
+package service_test
 
 import (
 	"context"
@@ -24,7 +24,7 @@ func TestAlarmThroughFailures(t *testing.T) {
 		nodes := testcluster.StartCluster(t, 3, func(cfg *node.Config) {
 			cfg.Services = append(cfg.Services, func(env *service.Env) service.Service {
 				envs.Store(env.NodeID, env)
-				return idle{}
+				return alarmsIdle{}
 			})
 		})
 		via, caller := nodes[0], &auth.Caller{Realm: stream.Realm{Account: "000000000000", Region: "eu-west-1"}}
@@ -88,7 +88,7 @@ func TestAlarmThroughFailures(t *testing.T) {
 	})
 }
 
-type idle struct{}
+type alarmsIdle struct{}
 
-func (idle) Register(*service.Registry) error { return nil }
-func (idle) Run(context.Context) error        { return nil }
+func (alarmsIdle) Register(*service.Registry) error { return nil }
+func (alarmsIdle) Run(context.Context) error        { return nil }
