@@ -77,12 +77,21 @@ var informers = []netip.Addr{
 func own(a netip.Addr) (bool, error) {
 	all, err := net.InterfaceAddrs()
 	if err != nil {
-		return false, fmt.Errorf("list the addresses of this machine: %w", err)
+		return false, listingError(err)
 	}
 	return slices.ContainsFunc(all, func(one net.Addr) bool {
 		p, err := netip.ParsePrefix(one.String())
 		return err == nil && p.Addr().Unmap() == a
 	}), nil
+}
+
+// listingError explains why the machine's addresses cannot be listed. Linux lists them through a netlink
+// socket, which systemd denies with EAFNOSUPPORT unless the unit allows that address family.
+func listingError(err error) error {
+	if errors.Is(err, syscall.EAFNOSUPPORT) {
+		err = fmt.Errorf("%w; add AF_NETLINK to RestrictAddressFamilies in the node's systemd unit, and restart the node", err)
+	}
+	return fmt.Errorf("list the addresses of this machine: %w", err)
 }
 
 // thisNetwork are addresses that some systems take for the machine itself.

@@ -1,10 +1,14 @@
 package reach
 
 import (
+	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"os"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -25,6 +29,15 @@ func TestOwnAddress(t *testing.T) {
 	for _, text := range []string{"127.0.0.1", "203.0.113.7"} {
 		if mine, err := own(netip.MustParseAddr(text)); err != nil || mine != (text == "127.0.0.1") {
 			t.Errorf("%s is of this machine: %v, %v", text, mine, err)
+		}
+	}
+}
+
+func TestDeniedNetlinkNamesTheRemedy(t *testing.T) {
+	for errno, want := range map[syscall.Errno]bool{syscall.EAFNOSUPPORT: true, syscall.EMFILE: false} {
+		err := listingError(&net.OpError{Op: "route", Net: "ip+net", Err: os.NewSyscallError("netlinkrib", errno)})
+		if !errors.Is(err, errno) || strings.Contains(err.Error(), "AF_NETLINK") != want {
+			t.Errorf("got %q; want the remedy: %v", err, want)
 		}
 	}
 }
