@@ -57,6 +57,8 @@ func (l language) probe(program string) (found interpreter, err error) {
 	out, err := cmd.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && !exit.Exited() && ctx.Err() == nil {
 		return found, fmt.Errorf("%s crashes (%w), as Node.js does under systemd unless MemoryDenyWriteExecute=no", program, err)
+	} else if err != nil && bytes.Contains(out, []byte("Failed to mark memory page as executable")) {
+		return found, fmt.Errorf("%s cannot allocate executable memory (%w), which under systemd needs MemoryDenyWriteExecute=no", program, err)
 	} else if err != nil {
 		return found, fmt.Errorf("%s does not run: %w", program, err)
 	}

@@ -54,3 +54,15 @@ func TestFind(t *testing.T) {
 		}
 	}
 }
+
+func TestJavaWithoutExecutableMemoryNamesTheRemedy(t *testing.T) {
+	program := filepath.Join(t.TempDir(), "java")
+	script := "#!/bin/sh\necho Failed to mark memory page as executable - check if grsecurity/PaX is enabled; exit 1"
+	if err := os.WriteFile(program, []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	java, _ := languageOf(program)
+	if _, err := java.probe(program); err == nil || !strings.Contains(err.Error(), "MemoryDenyWriteExecute=no") {
+		t.Errorf("got %v, want the setting that lets Java run", err)
+	}
+}
