@@ -16,6 +16,8 @@ contents:
   - {src: "${STAGE}/completion/_runnel", dst: /usr/share/zsh/vendor-completions/_runnel, expand: true}
   - {src: "${STAGE}/completion/runnel.fish", dst: /usr/share/fish/vendor_completions.d/runnel.fish, expand: true}
   - {src: deploy/package/runnel.service, dst: /lib/systemd/system/runnel.service, file_info: {mode: 0644}}
+  - {src: deploy/package/runnel-retry.service, dst: /lib/systemd/system/runnel-retry.service, file_info: {mode: 0644}}
+  - {src: deploy/package/runnel-retry.timer, dst: /lib/systemd/system/runnel-retry.timer, file_info: {mode: 0644}}
   - {src: deploy/package/runnel-backup.service, dst: /lib/systemd/system/runnel-backup.service, file_info: {mode: 0644}}
   - {src: deploy/package/runnel-backup.timer, dst: /lib/systemd/system/runnel-backup.timer, file_info: {mode: 0644}}
   - {src: deploy/package/runnel.conf, dst: /etc/runnel/runnel.conf, type: config|noreplace, file_info: {mode: 0644}}
