@@ -40,20 +40,34 @@ def run(*command, **more):
 
 
 def test_readme(tmp_path):
+    run_it, test_it = [shlex.split(text, comments=True) for _, text in blocks("README.md", end="## Example")]
+    assert (run_it, test_it) == (["go", "run", "./cmd/runnel", "dev"], ["go", "test", "./..."])
     text = script("README.md")
     assert "prints 1001 " in text
     follow(text, tmp_path)
 
 
+def follow_guide(text, directory):
+    assert "prints 'total 500500' " in text
+    printed = follow(text, directory)
+    assert "b'hello'" in printed
+    for item, total in ("tea", 7), ("jam", 1):
+        # If a minute ends between two records, their item has two rows.
+        assert sum(map(int, re.findall(rf"\b{item} +(\d+)$", printed, re.MULTILINE))) == total, printed
+
+
+@needs_duckdb
+def test_getting_started_alone(tmp_path):
+    """The guide's cluster has its own data directories, so only the next test runs that part."""
+    follow_guide(script(STARTED, end="## Run three nodes"), tmp_path)
+
+
 @needs_duckdb
 @pytest.mark.parametrize("lost", [1, 2, 3] if os.environ.get("RUNNEL_FULL") else [1])
-def test_getting_started(tmp_path, lost):
-    text = script(STARTED)
-    assert "\nlost=1\n" in text and "prints 2000 " in text and "prints 'total 500500' " in text
-    build = block("README.md", "go build").splitlines()[0]
-    printed = follow(build + "\n" + text.replace("\nlost=1\n", f"\nlost={lost}\n"), tmp_path)
-    assert "b'hello'" in printed
-    assert re.search(r"\bjam +1$", printed, re.MULTILINE), "streaming SQL printed no total"
+def test_getting_started_after_the_readme(tmp_path, lost):
+    text = script("README.md") + script(STARTED, start="## Put and read with the CLI")
+    assert "\nlost=1\n" in text and "prints 2000 " in text
+    follow_guide(text.replace("\nlost=1\n", f"\nlost={lost}\n"), tmp_path)
 
 
 def test_aws_cli():
@@ -130,5 +144,5 @@ def test_function(tmp_path, monkeypatch):
 def test_queries(tmp_path):
     text = "\n".join(map(command, block("docs/query/overview.md", "aws athena").splitlines()))
     assert "prints 'total 7' " in text
-    start = block("README.md", "go build").splitlines()[0] + "\n" + command("bin/runnel dev")
+    start = script(STARTED, end="## Put and read with the CLI")
     follow(f"{start}\nPATH={PROGRAMS}/bin:$PATH\n{text}\n", tmp_path)

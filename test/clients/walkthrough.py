@@ -2,10 +2,10 @@
 
 The blocks become one bash script, with these changes:
 - Ports are replaced by free ones.
-- `go build` links the binary under test and `go test` does nothing: other steps of the checks run both.
+- `go run` and `go build` use the binary under test, and `go test` does nothing: other steps compile and test.
 - `runnel dev` runs in the background, in place of a second terminal.
 - A command that ends in `# prints TEXT` must print that text. `find` and `aws s3 sync` are retried,
-  because delivery is asynchronous.
+  because delivery is asynchronous. That replaces a `sleep` on a line of its own.
 """
 
 import contextlib
@@ -25,6 +25,7 @@ set -eu -o pipefail
 trap 'echo "failed: $BASH_COMMAND"' ERR
 go() {
   case "$*" in
+    "run ./cmd/runnel dev") "$BINARY" dev ;;
     "build -o bin/runnel ./cmd/runnel") mkdir -p bin && ln -s "$BINARY" bin/runnel ;;
     "test ./...") ;;
     *) return 1 ;;
@@ -41,22 +42,26 @@ prints() {
 """
 
 
-def blocks(page):
-    """Returns the language and the text of each code block."""
-    return re.findall(r"^```(\w+)\n(.*?)^```", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL)
+def blocks(page, start="", end=None):
+    """Returns the language and the text of each code block, or of those between two headings."""
+    text = (ROOT / page).read_text()
+    text = text[text.index(start):text.index(end) if end else None]
+    return re.findall(r"^```(\w+)\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
 
 
-def script(page):
+def script(page, start="", end=None):
     lines = []
-    for language, text in blocks(page):
+    for language, text in blocks(page, start, end):
         assert language in ("sh", "python"), f"{page}: cannot run a {language} block"
         lines += map(command, text.splitlines()) if language == "sh" else ["\"$PYTHON\" - <<'PYTHON'", text + "PYTHON"]
     return "\n".join(lines) + "\n"
 
 
 def command(line):
-    if line.startswith("bin/runnel dev"):
+    if line.startswith("go run ./cmd/runnel dev"):
         return "in_another_terminal " + line
+    if re.fullmatch(r"sleep \d+", line):
+        return ""
     if found := re.fullmatch(r"(.*?) +# prints (.*)", line):
         check = shlex.join(["prints", found[2], found[1]])
         return f"until {check}; do sleep 1; done" if line.startswith(("find ", "aws s3 sync ")) else check
