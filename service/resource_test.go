@@ -37,9 +37,9 @@ func TestEveryNodeWatchesResources(t *testing.T) {
 			value++
 			c, _ := collections.Load(through.ID())
 			testenv.Eventually(t, "a write", func() bool {
-				_, err := c.(*resource.Collection[int]).Update(t.Context(), stream.Realm{}, "a", func(n *int) error { *n = value; return nil })
+				_, err := c.(resource.Collection[int]).Update(t.Context(), stream.Realm{}, "a", func(n *int) error { *n = value; return nil })
 				if stream.CodeOf(err) == stream.CodeNotFound {
-					_, err = c.(*resource.Collection[int]).Create(t.Context(), stream.Realm{}, "a", &value)
+					_, err = c.(resource.Collection[int]).Create(t.Context(), stream.Realm{}, "a", &value)
 				}
 				return err == nil
 			})

@@ -80,8 +80,8 @@ func exists(realm stream.Realm, name string) error {
 // directory finds keys by name. It keeps nothing in memory.
 type directory struct {
 	env     *service.Env
-	keys    *resource.Collection[key]
-	aliases *resource.Collection[alias]
+	keys    resource.Collection[key]
+	aliases resource.Collection[alias]
 }
 
 func newDirectory(env *service.Env) directory {

@@ -45,8 +45,8 @@ func notFound(_ stream.Realm, name string) error {
 // Service implements service.Service.
 type Service struct {
 	env        *service.Env
-	parameters *resource.Collection[parameter] // the latest versions, with their tags
-	versions   *resource.Collection[parameter] // the last maxVersions of each, including the latest
+	parameters resource.Collection[parameter] // the latest versions, with their tags
+	versions   resource.Collection[parameter] // the last maxVersions of each, including the latest
 }
 
 // Config has no settings. It exists so that adding one does not change the signature of New.

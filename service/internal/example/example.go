@@ -40,7 +40,7 @@ type bus struct {
 // Service implements service.Service.
 type Service struct {
 	env   *service.Env
-	buses *resource.Collection[bus]
+	buses resource.Collection[bus]
 }
 
 // New returns the service.

@@ -15,8 +15,7 @@ import (
 // ErrUnchanged, from the function given to Change or Update, ends the call successfully without a write.
 var ErrUnchanged = errors.New("the resource needs no change")
 
-// Collection holds the resources of one type, for all accounts and regions. It is safe for concurrent use.
-type Collection[T any] struct {
+type collection[T any] struct {
 	def Definition[T]
 	*table
 	cached *atomic.Pointer[Snapshot[T]] // nil unless the collection is watched
@@ -25,8 +24,8 @@ type Collection[T any] struct {
 
 // New returns a collection, and writes nothing. A node must create a watched collection only once,
 // because that registers its peer call. Tests of other collections need only env.KV.
-func New[T any](env *service.Env, def Definition[T]) *Collection[T] {
-	c := &Collection[T]{def: def, table: &table{
+func New[T any](env *service.Env, def Definition[T]) Collection[T] {
+	c := &collection[T]{def: def, table: &table{
 		env: env, partition: def.Partition, kind: def.Kind, noun: def.Noun,
 		quota: def.Quota, countKind: def.Layout.CountKind, unique: def.Layout.Unique,
 	}}
@@ -38,33 +37,30 @@ func New[T any](env *service.Env, def Definition[T]) *Collection[T] {
 	return c
 }
 
-// In returns a view whose writes are added to txn instead of being committed, and whose Get makes txn
-// depend on what it reads. txn comes from Change of a parent resource in the same partition. The view
-// does not see what txn has written, and announces nothing, so its watchers notice a write when they poll.
-// It may create resources in any region in which the parent exists.
-func (c *Collection[T]) In(txn *kv.Txn) *Collection[T] {
+func (c *collection[T]) In(txn *kv.Txn) Collection[T] {
 	view := *c
 	view.txn = txn
 	return &view
 }
 
-// Main returns a view that reads and updates only the main row of each resource. It must not create or delete.
-func (c *Collection[T]) Main() *Collection[T] {
+func (c *collection[T]) Main() Collection[T] { return c.main() }
+
+func (c *collection[T]) main() *collection[T] {
 	view := *c
 	view.def.Layout.Parts = nil
 	return &view
 }
 
-func (c *Collection[T]) keys(of stream.Realm, name string) [][]byte {
+func (c *collection[T]) keys(of stream.Realm, name string) [][]byte {
 	return rowKeys(c.kind, c.def.Layout.Parts, c.def.key(c.def.Kind, of, name))
 }
 
-func (c *Collection[T]) notFound(of stream.Realm, name string) error {
+func (c *collection[T]) notFound(of stream.Realm, name string) error {
 	return fail(c.def.NotFound, of, name, stream.CodeNotFound, "%s %.256s does not exist.", c.def.Noun, name)
 }
 
 // read returns the resource in rows, or nil. Unless txn is nil, it gains the condition that they are unchanged.
-func (c *Collection[T]) read(txn *kv.Txn, name string, rows []kv.Item) (*T, error) {
+func (c *collection[T]) read(txn *kv.Txn, name string, rows []kv.Item) (*T, error) {
 	if txn != nil {
 		for _, row := range rows {
 			txn.If = append(txn.If, kv.Condition{Key: row.Key, Revision: row.Revision})
@@ -76,8 +72,7 @@ func (c *Collection[T]) read(txn *kv.Txn, name string, rows []kv.Item) (*T, erro
 	return c.def.decode(rows)
 }
 
-// Get returns a resource, or an error with stream.CodeNotFound.
-func (c *Collection[T]) Get(ctx context.Context, of stream.Realm, name string) (*T, error) {
+func (c *collection[T]) Get(ctx context.Context, of stream.Realm, name string) (*T, error) {
 	rows, err := c.env.KV.Lookup(ctx, c.def.Partition, c.keys(of, name))
 	if err != nil {
 		return nil, err
@@ -92,20 +87,17 @@ func (c *Collection[T]) Get(ctx context.Context, of stream.Realm, name string) (
 // Page selects a part of a listing. Its After is the next of the previous page, or "".
 type Page = kvdoc.Page
 
-// List returns a page of a realm's resources in the order of their names. next is "" at the end. A page
-// may be shorter than its limit. With parents, it lists the resources named PARENT/…/NAME.
-func (c *Collection[T]) List(ctx context.Context, of stream.Realm, page Page, parents ...string) (found []*T, next string, err error) {
+func (c *collection[T]) List(ctx context.Context, of stream.Realm, page Page, parents ...string) (found []*T, next string, err error) {
 	found, next, _, err = c.list(ctx, c.def.key(c.def.Kind, of, append(slices.Clip(parents), "")...), page)
 	return found, next, err
 }
 
-// All returns all of a realm's resources in the order of their names. They may change while it reads them.
-func (c *Collection[T]) All(ctx context.Context, of stream.Realm) ([]*T, error) {
+func (c *collection[T]) All(ctx context.Context, of stream.Realm) ([]*T, error) {
 	all, _, err := c.all(ctx, c.def.key(c.def.Kind, of, ""))
 	return all, err
 }
 
-func (c *Collection[T]) all(ctx context.Context, prefix []byte) (all []*T, total int, err error) {
+func (c *collection[T]) all(ctx context.Context, prefix []byte) (all []*T, total int, err error) {
 	for page := (Page{}); ; {
 		found, next, size, err := c.list(ctx, prefix, page)
 		all, total = append(all, found...), total+size
@@ -116,7 +108,7 @@ func (c *Collection[T]) all(ctx context.Context, prefix []byte) (all []*T, total
 }
 
 // list also returns the size of the main rows.
-func (c *Collection[T]) list(ctx context.Context, prefix []byte, page Page) (found []*T, next string, size int, err error) {
+func (c *collection[T]) list(ctx context.Context, prefix []byte, page Page) (found []*T, next string, size int, err error) {
 	items, next, size, err := c.listRows(ctx, prefix, page, c.def.Layout.Parts)
 	for rows := range slices.Chunk(items, 1+len(c.def.Layout.Parts)) {
 		if v, err := c.def.decode(rows); err != nil {
@@ -128,9 +120,7 @@ func (c *Collection[T]) list(ctx context.Context, prefix []byte, page Page) (fou
 	return found, next, size, err
 }
 
-// Create stores a new resource and returns it. If the name is taken, it returns the stored resource
-// if Definition.Repeats says so, and otherwise an error with stream.CodeInUse.
-func (c *Collection[T]) Create(ctx context.Context, of stream.Realm, name string, v *T) (*T, error) {
+func (c *collection[T]) Create(ctx context.Context, of stream.Realm, name string, v *T) (*T, error) {
 	if c.def.Tags != nil {
 		if _, err := c.def.TagRules.Apply(nil, *c.def.Tags(v), nil); err != nil {
 			return nil, err
@@ -147,9 +137,7 @@ func (c *Collection[T]) Create(ctx context.Context, of stream.Realm, name string
 	})
 }
 
-// Update lets edit change a resource, and returns the result. It calls edit again, with a fresh copy,
-// if another write came first. An error from edit changes nothing.
-func (c *Collection[T]) Update(ctx context.Context, of stream.Realm, name string, edit func(*T) error) (*T, error) {
+func (c *collection[T]) Update(ctx context.Context, of stream.Realm, name string, edit func(*T) error) (*T, error) {
 	return c.Change(ctx, of, name, func(v *T, _ *kv.Txn) (*T, error) {
 		if v == nil {
 			return nil, c.notFound(of, name)
@@ -158,8 +146,7 @@ func (c *Collection[T]) Update(ctx context.Context, of stream.Realm, name string
 	})
 }
 
-// Tag removes some tags of a resource and then sets others. It needs Definition.Tags.
-func (c *Collection[T]) Tag(ctx context.Context, of stream.Realm, name string, set map[string]string, remove []string) error {
+func (c *collection[T]) Tag(ctx context.Context, of stream.Realm, name string, set map[string]string, remove []string) error {
 	_, err := c.Update(ctx, of, name, func(v *T) (err error) {
 		field := c.def.Tags(v)
 		*field, err = c.def.TagRules.Apply(*field, set, remove)
@@ -168,8 +155,7 @@ func (c *Collection[T]) Tag(ctx context.Context, of stream.Realm, name string, s
 	return err
 }
 
-// Delete deletes a resource, or returns an error with stream.CodeNotFound.
-func (c *Collection[T]) Delete(ctx context.Context, of stream.Realm, name string) error {
+func (c *collection[T]) Delete(ctx context.Context, of stream.Realm, name string) error {
 	_, err := c.Change(ctx, of, name, func(v *T, _ *kv.Txn) (*T, error) {
 		if v == nil {
 			return nil, c.notFound(of, name)
@@ -179,11 +165,7 @@ func (c *Collection[T]) Delete(ctx context.Context, of stream.Realm, name string
 	return err
 }
 
-// Change is the general write. It replaces a resource by the result of change, and returns that. On
-// either side, nil means that the resource does not exist. change may modify old, may add other rows of
-// the partition to txn, and is called again if a condition of txn fails. If both sides are nil, txn is
-// dropped. change must not commit a write to the same resource, which would wait for this one.
-func (c *Collection[T]) Change(ctx context.Context, of stream.Realm, name string, change func(old *T, txn *kv.Txn) (*T, error)) (*T, error) {
+func (c *collection[T]) Change(ctx context.Context, of stream.Realm, name string, change func(old *T, txn *kv.Txn) (*T, error)) (*T, error) {
 	keys := c.keys(of, name)
 	if c.txn != nil {
 		rows, err := c.env.KV.Lookup(ctx, c.def.Partition, keys)
@@ -218,7 +200,7 @@ func (c *Collection[T]) Change(ctx context.Context, of stream.Realm, name string
 }
 
 // stage applies change to the resource in rows, and adds the result to txn.
-func (c *Collection[T]) stage(ctx context.Context, txn *kv.Txn, of stream.Realm, name string, rows []kv.Item, change func(*T, *kv.Txn) (*T, error)) (v *T, changed bool, err error) {
+func (c *collection[T]) stage(ctx context.Context, txn *kv.Txn, of stream.Realm, name string, rows []kv.Item, change func(*T, *kv.Txn) (*T, error)) (v *T, changed bool, err error) {
 	old, err := c.read(txn, name, rows)
 	if err != nil {
 		return nil, false, err

@@ -9,9 +9,7 @@ import (
 // matchingBatch is how many resources a filtered listing holds in memory besides its result.
 const matchingBatch = 200
 
-// Matching is like List, for the resources that keep accepts. Only the last page is shorter than its
-// limit, which must be positive. name returns a resource's name without the parents.
-func (c *Collection[T]) Matching(ctx context.Context, of stream.Realm, page Page, name func(*T) string, keep func(*T) bool, parents ...string) (found []*T, next string, err error) {
+func (c *collection[T]) Matching(ctx context.Context, of stream.Realm, page Page, name func(*T) string, keep func(*T) bool, parents ...string) (found []*T, next string, err error) {
 	for batch := (Page{After: page.After, Limit: matchingBatch}); ; {
 		var some []*T
 		if some, batch.After, err = c.List(ctx, of, batch, parents...); err != nil {
@@ -32,8 +30,7 @@ func (c *Collection[T]) Matching(ctx context.Context, of stream.Realm, page Page
 	}
 }
 
-// Visit calls visit with the resources of all realms until it fails, without holding them all in memory.
-func (c *Collection[T]) Visit(ctx context.Context, visit func(*T) error) error {
+func (c *collection[T]) Visit(ctx context.Context, visit func(*T) error) error {
 	for batch := (Page{Limit: matchingBatch}); ; {
 		some, next, _, err := c.list(ctx, []byte(c.def.Kind+"/"), batch)
 		for i := 0; i < len(some) && err == nil; i++ {

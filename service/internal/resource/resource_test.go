@@ -50,12 +50,12 @@ func simulate(t *testing.T, test func(context.Context, *fixture)) {
 	})
 }
 
-func (f *fixture) notes(def Definition[note]) *Collection[note] {
+func (f *fixture) notes(def Definition[note]) Collection[note] {
 	def.Partition, def.Kind, def.Noun = "notes", "note", "Note"
 	return New(f.env, def)
 }
 
-func (f *fixture) create(c *Collection[note], of stream.Realm, names ...string) {
+func (f *fixture) create(c Collection[note], of stream.Realm, names ...string) {
 	f.t.Helper()
 	for _, name := range names {
 		_, err := c.Create(f.t.Context(), of, name, &note{Text: name})
@@ -111,7 +111,7 @@ func TestStoredRows(t *testing.T) {
 		const counter = "\x00\x00\x00\x00\x00\x00\x00"
 		f.equal(f.rows(), "note-changes "+counter+"\x03\nnote-count/000000000000/us-east-1 "+counter+"\x01\n"+
 			"note/000000000000/us-east-1/<a> \x01"+`{"text":"<a>"}`+"\n")
-		found, err := c.def.Among(f.items())
+		found, err := c.(*collection[note]).def.Among(f.items())
 		f.Must(err)
 		f.equal(texts(found), "<a>")
 	})

@@ -96,16 +96,11 @@ func (f *feed) announce(ctx context.Context) {
 	}))
 }
 
-// Changed returns a channel that is closed after the next write through this node, or the next
-// announcement from another. Announcements can be lost, so the caller must also poll.
-func (c *Collection[T]) Changed() <-chan struct{} { return *c.feed.changed.Load() }
+func (c *collection[T]) Changed() <-chan struct{} { return *c.feed.changed.Load() }
 
-// Cached returns the last snapshot that this node has read, without blocking. Watch keeps it current.
-func (c *Collection[T]) Cached() *Snapshot[T] { return c.cached.Load() }
+func (c *collection[T]) Cached() *Snapshot[T] { return c.cached.Load() }
 
-// Snapshot returns a snapshot that has every write that was complete when it was called. It reads one small
-// row if nothing has changed. In a transaction, it adds the condition that no resource has changed.
-func (c *Collection[T]) Snapshot(ctx context.Context) (*Snapshot[T], error) {
+func (c *collection[T]) Snapshot(ctx context.Context) (*Snapshot[T], error) {
 	marker, err := c.env.KV.Get(ctx, c.def.Partition, c.feed.marker)
 	if err != nil {
 		return nil, err
@@ -117,17 +112,14 @@ func (c *Collection[T]) Snapshot(ctx context.Context) (*Snapshot[T], error) {
 		return s, nil
 	}
 	s := &Snapshot[T]{revision: marker.Revision}
-	if s.All, s.Bytes, err = c.Main().all(ctx, []byte(c.def.Kind+"/")); err != nil {
+	if s.All, s.Bytes, err = c.main().all(ctx, []byte(c.def.Kind+"/")); err != nil {
 		return nil, err
 	}
 	c.cached.Store(s)
 	return s, nil
 }
 
-// Watch calls changed with Snapshot.All until ctx ends: first as soon as anything was ever stored, and then
-// after changes through any node. Changes in quick succession may cause one call. A change usually arrives
-// within milliseconds; if its announcement is lost, within 2 seconds, or 15 if the collection was empty.
-func (c *Collection[T]) Watch(ctx context.Context, changed func(all []*T)) {
+func (c *collection[T]) Watch(ctx context.Context, changed func(all []*T)) {
 	var seen uint64
 	for announced := false; ctx.Err() == nil; retry.Sleep(ctx, settlePause) {
 		wake, pause := c.Changed(), pollInterval

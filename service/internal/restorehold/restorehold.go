@@ -39,7 +39,7 @@ type Hold[T any] struct {
 }
 
 // Register reports the paused resources of a collection, which the service must watch, and resumes them on request.
-func (h Hold[T]) Register(env *service.Env, c *resource.Collection[T]) {
+func (h Hold[T]) Register(env *service.Env, c resource.Collection[T]) {
 	board := env.Broker.Cluster().Health()
 	board.Add(func() (conditions []health.Condition) {
 		for _, v := range h.paused(c.Cached().All, Cluster(env)) {
@@ -100,7 +100,7 @@ func (h Hold[T]) describe(v *T) health.Paused {
 	return health.Paused{Type: h.Type, Name: name}
 }
 
-func (h Hold[T]) resume(ctx context.Context, c *resource.Collection[T], v *T, cluster string) error {
+func (h Hold[T]) resume(ctx context.Context, c resource.Collection[T], v *T, cluster string) error {
 	of, name := h.Key(v)
 	_, err := c.Change(ctx, of, name, func(stored *T, _ *kv.Txn) (*T, error) {
 		if stored == nil || h.Cluster(stored) == nil {

@@ -34,7 +34,7 @@ type Service struct {
 	launcher  *launch.Launcher
 	executor  *activity.Executor
 	servers   warehouses.List
-	pipelines *resource.Collection[pipeline]
+	pipelines resource.Collection[pipeline]
 	rows      kvdoc.Partition
 	waits     map[string]wait // by pipeline; only reconcile uses it
 }

@@ -37,7 +37,7 @@ type Service struct {
 	env       *service.Env
 	scheduler *runs.Scheduler
 	launcher  *launch.Launcher
-	jobs      *resource.Collection[job]
+	jobs      resource.Collection[job]
 	rows      kvdoc.Partition
 }
 

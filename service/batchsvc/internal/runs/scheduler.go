@@ -45,7 +45,7 @@ type Scheduler struct {
 	owner   jobs.Owner
 	process string // tells this process's claims from those before a restart
 	rows    kvdoc.Partition
-	tickets *resource.Collection[ticket]
+	tickets resource.Collection[ticket]
 	metrics metrics
 
 	executors map[string]Executor

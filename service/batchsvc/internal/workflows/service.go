@@ -53,8 +53,8 @@ type Service struct {
 	crawlers  *crawler.Store
 
 	rows               kvdoc.Partition
-	workflows, unnamed *resource.Collection[workflow]
-	tasks              *resource.Collection[task]
+	workflows, unnamed resource.Collection[workflow]
+	tasks              resource.Collection[task]
 
 	awaited map[string]states // by workflow run; only reconcile uses it
 }

@@ -75,7 +75,7 @@ func mergeProperties(base, more map[string]string) (map[string]string, error) {
 }
 
 // locate returns where a workflow is stored. The name "" stands for the triggers outside workflows.
-func (s *Service) locate(name string) (*resource.Collection[workflow], string) {
+func (s *Service) locate(name string) (resource.Collection[workflow], string) {
 	if name == "" {
 		return s.unnamed, "default"
 	}

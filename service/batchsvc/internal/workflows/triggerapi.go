@@ -231,7 +231,7 @@ func (s *Service) pageOfTriggers(ctx context.Context, r *awsapi.Request, keep fu
 
 // visitWorkflows includes the workflow without a name.
 func (s *Service) visitWorkflows(ctx context.Context, of stream.Realm, visit func(*workflow) error) error {
-	for _, c := range []*resource.Collection[workflow]{s.unnamed, s.workflows} {
+	for _, c := range []resource.Collection[workflow]{s.unnamed, s.workflows} {
 		for page, more := (resource.Page{Limit: workflowsPerPage}), true; more; more = page.After != "" {
 			some, next, err := c.List(ctx, of, page)
 			for i := 0; i < len(some) && err == nil; i++ {

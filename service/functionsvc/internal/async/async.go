@@ -67,8 +67,8 @@ type Events struct {
 	owner   jobs.Owner
 
 	rows    kvdoc.Partition
-	queues  *resource.Collection[queue]
-	configs *resource.Collection[config]
+	queues  resource.Collection[queue]
+	configs resource.Collection[config]
 
 	capacity int64    // capacityBytes, except in tests
 	workers  sync.Map // the wake.Signal of each queue that this node works on, by ID

@@ -51,7 +51,7 @@ type Functions interface {
 type Registry struct {
 	cfg    Config
 	broker *broker.Broker
-	rows   *resource.Collection[Mapping]
+	rows   resource.Collection[Mapping]
 }
 
 // New returns a Registry and registers its peer call.

@@ -90,7 +90,7 @@ func (s *Store) LayerVersion(ctx context.Context, ref LayerRef) (*LayerVersion, 
 	return layerVersion(ctx, s.layers, ref)
 }
 
-func layerVersion(ctx context.Context, in *resource.Collection[Layer], ref LayerRef) (*LayerVersion, error) {
+func layerVersion(ctx context.Context, in resource.Collection[Layer], ref LayerRef) (*LayerVersion, error) {
 	layer, err := in.Get(ctx, ref.Realm, ref.Name)
 	if err != nil {
 		return nil, err

@@ -21,10 +21,10 @@ const MaxPage = 50
 
 // Store holds the functions of all accounts. It is safe for concurrent use, and authorizes nothing.
 type Store struct {
-	functions *resource.Collection[Function]
-	versions  *resource.Collection[Function]
-	layers    *resource.Collection[Layer]
-	uploads   *resource.Collection[upload]
+	functions resource.Collection[Function]
+	versions  resource.Collection[Function]
+	layers    resource.Collection[Layer]
+	uploads   resource.Collection[upload]
 	docs      kvdoc.Partition
 	now       func() time.Time
 	limit     usage

@@ -78,7 +78,7 @@ func (s *Store) charge(ctx context.Context, txn *kv.Txn, account string, delta i
 // Table holds one kind of entity. Names are unique within an account, whatever their case.
 type Table[T any] struct {
 	store *Store
-	rows  *resource.Collection[T]
+	rows  resource.Collection[T]
 }
 
 func newTable[T any](s *Store, kind string) Table[T] {

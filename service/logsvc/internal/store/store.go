@@ -66,11 +66,11 @@ func StreamARN(of stream.Realm, group, name string) string {
 // Store is safe for concurrent use.
 type Store struct {
 	// Groups and Filters may be read and updated. Only the methods of Store may create or delete them.
-	Groups  *resource.Collection[Group]
-	Filters *resource.Collection[Filter]
+	Groups  resource.Collection[Group]
+	Filters resource.Collection[Filter]
 
 	env        *service.Env
-	streams    *resource.Collection[Stream]
+	streams    resource.Collection[Stream]
 	maxStreams int // of a group
 	reads      *memory.Share
 	throttle   *throttle

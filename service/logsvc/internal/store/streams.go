@@ -30,7 +30,7 @@ func (s *Store) Stream(ctx context.Context, g *Group, name string) (*Stream, err
 }
 
 // changeStreams lets change edit a group and its log streams in one transaction.
-func (s *Store) changeStreams(ctx context.Context, g *Group, change func(*Group, *resource.Collection[Stream]) error) error {
+func (s *Store) changeStreams(ctx context.Context, g *Group, change func(*Group, resource.Collection[Stream]) error) error {
 	_, err := s.Groups.Change(ctx, g.Realm, g.Name, func(stored *Group, txn *kv.Txn) (*Group, error) {
 		if stored == nil || stored.ID != g.ID {
 			return nil, errNoGroup
@@ -47,7 +47,7 @@ func (s *Store) CreateStream(ctx context.Context, g *Group, name string, implici
 			return nil, err
 		}
 	}
-	err = s.changeStreams(ctx, g, func(g *Group, streams *resource.Collection[Stream]) (err error) {
+	err = s.changeStreams(ctx, g, func(g *Group, streams resource.Collection[Stream]) (err error) {
 		created, err = streams.Change(ctx, g.Realm, g.ID+"/"+name, func(old *Stream, _ *kv.Txn) (*Stream, error) {
 			switch {
 			case old != nil && (implicit || old.Implicit && s.isRecent(old.CreatedMs)):
@@ -84,7 +84,7 @@ func (s *Store) dropIdleStreams(ctx context.Context, g *Group) error {
 
 // DeleteStreams deletes all of the named log streams, or none.
 func (s *Store) DeleteStreams(ctx context.Context, g *Group, names ...string) error {
-	return s.changeStreams(ctx, g, func(g *Group, streams *resource.Collection[Stream]) error {
+	return s.changeStreams(ctx, g, func(g *Group, streams resource.Collection[Stream]) error {
 		for _, name := range names {
 			if err := streams.Delete(ctx, g.Realm, g.ID+"/"+name); err != nil {
 				return err

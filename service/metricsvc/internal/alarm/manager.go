@@ -73,7 +73,7 @@ type Source struct {
 // Manager is a node's access to the alarms. It is safe for concurrent use.
 type Manager struct {
 	// Stored is for reading alarms and changing their tags. Other changes need the Manager's methods.
-	Stored *resource.Collection[Alarm]
+	Stored resource.Collection[Alarm]
 
 	env     *service.Env
 	source  Source

@@ -55,9 +55,9 @@ func PausedByRestore(read func(kv.Partition) ([]kv.Item, error), cluster string)
 // Store holds the mirrors of a cluster. It is safe for concurrent use.
 type Store struct {
 	env         *service.Env
-	rows        *resource.Collection[Mirror]
-	inventories *resource.Collection[Inventory]
-	marks       *resource.Collection[Marks]
+	rows        resource.Collection[Mirror]
+	inventories resource.Collection[Inventory]
+	marks       resource.Collection[Marks]
 }
 
 // NewStore must be called once on each node.

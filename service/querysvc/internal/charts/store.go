@@ -37,7 +37,7 @@ func accountKey(realm stream.Realm) []byte { return []byte("a/" + realm.Account)
 
 // Store keeps the charts of all accounts and regions. It is safe for concurrent use.
 type Store struct {
-	charts *resource.Collection[chartRow]
+	charts resource.Collection[chartRow]
 	rows   kvdoc.Partition
 	env    *service.Env
 }

@@ -115,10 +115,10 @@ var workGroups = resource.Definition[WorkGroup]{
 
 // Store holds the workgroups of all accounts and regions. It is safe for concurrent use.
 type Store struct {
-	*resource.Collection[WorkGroup]
+	resource.Collection[WorkGroup]
 
-	named      *resource.Collection[NamedQuery]
-	statements *resource.Collection[Statement]
+	named      resource.Collection[NamedQuery]
+	statements resource.Collection[Statement]
 	rows       kvdoc.Partition
 }
 

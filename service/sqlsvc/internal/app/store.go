@@ -23,7 +23,7 @@ const (
 
 // Store keeps applications. It is safe for concurrent use, and its reads are linearizable.
 type Store struct {
-	apps *resource.Collection[Application]
+	apps resource.Collection[Application]
 }
 
 // NewStore returns the applications in a node's key-value store.
@@ -108,7 +108,7 @@ func (s *Store) Remove(ctx context.Context, seen Summary) error {
 	})
 }
 
-func complete(ctx context.Context, apps *resource.Collection[Application], seen Summary, next func(*Application) (*Application, error)) error {
+func complete(ctx context.Context, apps resource.Collection[Application], seen Summary, next func(*Application) (*Application, error)) error {
 	_, err := apps.Change(ctx, seen.Realm, seen.Name, func(a *Application, _ *kv.Txn) (*Application, error) {
 		if a == nil || a.ID != seen.ID || a.Generation != seen.Generation {
 			return nil, resource.ErrUnchanged

@@ -79,11 +79,11 @@ func (s *Store) Paused(ctx context.Context, stack *Stack) (bool, error) {
 
 // Store is safe for concurrent use.
 type Store struct {
-	Work *resource.Collection[Work]
+	Work resource.Collection[Work]
 
 	env   *service.Env
 	docs  kvdoc.Partition
-	names *resource.Collection[string] // the IDs of the stacks that are not deleted
+	names resource.Collection[string] // the IDs of the stacks that are not deleted
 	key   atomic.Pointer[envelope.Ref]
 }
 

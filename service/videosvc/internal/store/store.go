@@ -77,7 +77,7 @@ func checkRetention(_ context.Context, _ *kv.Txn, v *Stream) error {
 // Store is safe for concurrent use.
 type Store struct {
 	// Streams may be read and tagged. Only the methods of Store may change them otherwise.
-	Streams *resource.Collection[Stream]
+	Streams resource.Collection[Stream]
 
 	env     *service.Env
 	writes  *memory.Share
