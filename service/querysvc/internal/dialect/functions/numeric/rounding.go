@@ -20,6 +20,7 @@ func registerRounding(l *library.Library) {
 		// Adding zero removes the sign of a negative zero, as Trino's round does.
 		library.Function{Signature: "round(#) #", SQL: "round($1 + CAST(0 AS $T))"},
 		library.Function{Signature: "round(#, integer) #", Build: roundFloat},
+		library.Function{Signature: "truncate(#, integer) #", Build: truncateFloat},
 		library.Function{Signature: "sign(#) #", SQL: "CASE WHEN $1 = 0 OR isnan($1) THEN $1 ELSE CAST(sign($1) AS $T) END"},
 	)
 	addFor(l, decimals,
@@ -49,6 +50,18 @@ func roundFloat(c *library.Call) (string, error) {
 	const template = `CASE WHEN NOT isfinite($1 * pow(10, $2)) THEN $1 ELSE "/"(round(($1 + 0e0) * pow(10, $2)), pow(10, $2)) END`
 	v, err := c.Cast(library.Value{SQL: "(" + c.Expand(template) + ")", Type: sqltype.Of(sqltype.Double)}, c.Result)
 	return v.SQL, err
+}
+
+// truncateFloat is not in Trino, where 100.0 * a / b is a decimal. It cuts decimal digits, so that 0.29 stays 0.29.
+func truncateFloat(c *library.Call) (string, error) {
+	v, err := c.Cast(c.Args[0], decimalOf(sqltype.MaxDigits, shortDigits))
+	if err == nil {
+		v, err = c.Call("truncate", v, c.Args[1])
+	}
+	if err == nil {
+		v, err = c.Cast(v, c.Result)
+	}
+	return c.Expand("CASE WHEN abs($1) >= 1e20 THEN trunc($1, $2) ELSE ") + v.SQL + " END", err
 }
 
 func wholeDecimal(c *library.Call) (string, error) {
