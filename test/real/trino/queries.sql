@@ -1,6 +1,7 @@
 -- One query per line, in Trino's dialect. test_comparison.py runs each in both engines, on the same files.
 -- A query that the default engine rejects ends in "-- rejected: TEXT", where TEXT is part of the error.
 -- The engines estimate differently, so approx_ functions of many values are compared with the exact answer.
+-- Trino gets the text unchanged, so write DECIMAL '1.0' or 1e0 where the type of 1.0 matters; see test_fractions.py.
 
 -- Files and types
 SELECT id, customer, status, quantity, price, weight, gift, placed, note, day FROM orders ORDER BY id
@@ -41,7 +42,7 @@ SELECT status, avg(quantity), avg(weight), stddev(weight), variance(quantity) FR
 SELECT avg(price) FROM orders
 SELECT round(avg(price), 2), round(sum(weight), 1) FROM orders
 SELECT sum(quantity) / count(*), sum(weight) / count(*) FROM orders
-SELECT 100.0 * count_if(gift) / count(*) FROM orders WHERE id < 333
+SELECT DECIMAL '100.0' * count_if(gift) / count(*) FROM orders WHERE id < 333
 SELECT customer, count(DISTINCT address.zip) FROM orders GROUP BY customer HAVING count(*) > 55 ORDER BY 1
 SELECT count_if(gift), count(*) FILTER (WHERE quantity > 5), bool_or(gift), bool_and(gift) FROM orders
 SELECT count_if(gift), sum(quantity) FROM orders WHERE id < 0
@@ -77,7 +78,7 @@ SELECT 7 / 2, -7 / 2, -7 % 2, 7e0 / 2, mod(7, 3)
 SELECT 1 / 0
 SELECT 1 % 0
 SELECT 1e0 / 0
-SELECT 10.0 / 3
+SELECT DECIMAL '10.0' / 3
 SELECT 2147483647 + 1
 SELECT round(2.5), round(-2.5e0), floor(-1.5), ceil(1.2), abs(-3), sign(-2), power(2, 10), sqrt(2), ln(10), log10(1000), log(2, 8)
 SELECT truncate(1.9e0)

@@ -48,7 +48,7 @@ def test_engines_agree(engine, default, sql):
     ("SELECT * FROM UNNEST((SELECT ARRAY[ROW(1, 2)])) t(a, b)", ["1", "2"]),
     ("SELECT r[2], k, v FROM UNNEST((SELECT ARRAY[ROW(1, 2)]), MAP(ARRAY['😀'], ARRAY[3])) t(r, k, v)", ["2", "😀", "3"]),
     ("SELECT * FROM UNNEST(ARRAY[ROW(1, 2)], ARRAY[3]) t(a, b, c)", ["1", "2", "3"]),
-    ("SELECT x'610a', 1e10, IPADDRESS '10.0.0.1', INTERVAL '1' DAY, NULL, 'null', ARRAY[NULL, 1.50]",
+    ("SELECT x'610a', 1e10, IPADDRESS '10.0.0.1', INTERVAL '1' DAY, NULL, 'null', ARRAY[NULL, DECIMAL '1.50']",
      ["61 0a", "1.0E10", "10.0.0.1", "1 00:00:00.000", None, "null", "[null, 1.50]"]),
     ("SELECT n FROM customers MATCH_RECOGNIZE (ORDER BY id MEASURES count(*) AS n PATTERN (a+) DEFINE a AS id < 4)", ["3"]),
 ])

@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/catalog"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/compile"
+	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/fraction"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/sqltype"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
 	"github.com/runnel-io/runnel/service/querysvc/internal/metastore"
@@ -31,8 +32,9 @@ type binding struct {
 	schemaOnly bool       // tables have their columns but no files
 	lenient    bool       // see scan.Request
 	views      []ddl.Name // that are being expanded or created, outermost first
-	// convert is compile.Options.Convert for the outermost query.
+	// convert and target are the compile.Options of those names for the outermost query.
 	convert func(int, *sqltype.Type) (*sqltype.Type, error)
+	target  []fraction.Column
 }
 
 // binder replaces the table names in a query with relations that the caller may read.

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/internal/lake/hive"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/compile"
+	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/fraction"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/library"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/sqltype"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/syntax"
@@ -37,9 +38,9 @@ func (b *binder) read(ctx context.Context, sql, database string, o compile.Optio
 	case compile.IsInvalid(err):
 		r.notAthena = err
 		return r, nil
-	case unsupported:
+	case unsupported, errors.Is(err, fraction.ErrLosesDigits):
 		return r, &duckdb.Error{Kind: duckdb.Invalid, Message: fmt.Sprintf("%.2000v", err)}
-	case errors.Is(err, library.ErrTooComplex), errors.Is(err, syntax.ErrTooComplex):
+	case errors.Is(err, library.ErrTooComplex), errors.Is(err, syntax.ErrTooComplex), errors.Is(err, fraction.ErrTooComplex):
 		return r, &duckdb.Error{Kind: duckdb.Exhausted, Message: err.Error()}
 	}
 	return r, err
@@ -88,6 +89,15 @@ func forDuckDB(_ int, t *sqltype.Type) (*sqltype.Type, error) {
 }
 
 func hasOtherZone(t *sqltype.Type) bool { return t.Kind == sqltype.TimestampTZ && t.Zone != "UTC" }
+
+// existingColumns returns the columns that INSERT fills, in the order of its query. A new table has none yet.
+func (to *target) existingColumns() (columns []fraction.Column) {
+	all := slices.Concat(to.table.Columns(), to.table.PartitionKeys)
+	for _, name := range to.columns {
+		columns = append(columns, fraction.Column{Name: name, Type: all[ddl.IndexOf(all, name)].Type})
+	}
+	return columns
+}
 
 // convert returns the type in which column i of a query is written.
 func (to *target) convert(i int, t *sqltype.Type) (*sqltype.Type, error) {

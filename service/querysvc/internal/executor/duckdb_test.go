@@ -185,3 +185,16 @@ func TestPowersOfTwoInDuckDBsDialect(t *testing.T) {
 		`2.4178516392292583E24|(2.4178516392292583e+24, 'a,b')|{'a\'"\\n': [1.5], 'b': [1]}|{2.4178516392292583e+24=[-2.4178516392292583e+24, NULL]}`)
 	f.expect(t, f.request("SELECT {'a;\n.b': 1e0}"), `{'a;\n.b': 1.0}`)
 }
+
+// Release 7b90a02 read 1.0 as a decimal, and recorded that type for the columns of views.
+func TestViewIgnoresItsRecordedTypes(t *testing.T) {
+	f := withDuckDB(t)
+	f.expect(t, f.request("CREATE DATABASE default"), "")
+	f.Must(f.cfg.Catalog.CreateTable(t.Context(), testbroker.Home, "default", catalog.TableInput{
+		Name: "v", TableType: ddl.View, ViewOriginalText: "SELECT 3 * 1.0 / 70 AS rate",
+		StorageDescriptor: &catalog.StorageDescriptor{Columns: []catalog.Column{{Name: "rate", Type: "decimal(12,1)"}}},
+	}))
+	for _, sql := range []string{"SELECT * FROM v", "FROM v"} {
+		f.expect(t, f.request(sql), "rate:double\n0.04285714285714286\n")
+	}
+}

@@ -42,7 +42,7 @@ func (r *run) attempt(ctx context.Context, sql string, how binding, use func(*du
 	r.stats = Stats{}
 	b := &binder{run: r, binding: how, session: session, sources: map[ddl.Name]*source{}}
 	query, err := b.read(ctx, sql, r.store.Database, compile.Options{
-		Parameters: lists.Map(r.Parameters, duckdb.Parameter), Convert: how.convert, Named: len(how.views) > 0,
+		Parameters: lists.Map(r.Parameters, duckdb.Parameter), Convert: how.convert, Target: how.target, Named: len(how.views) > 0,
 	})
 	if err != nil {
 		return err

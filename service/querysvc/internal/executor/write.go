@@ -123,7 +123,8 @@ func (r *run) write(ctx context.Context, sql string, to *target) error {
 		return err
 	}
 	names, keys := to.columns, to.table.PartitionKeys
-	return r.withQuery(ctx, sql, binding{schemaOnly: to.noData, convert: to.convert}, func(s *duckdb.Session, relation duckdb.Relation) error {
+	how := binding{schemaOnly: to.noData, convert: to.convert, target: to.existingColumns()}
+	return r.withQuery(ctx, sql, how, func(s *duckdb.Session, relation duckdb.Relation) error {
 		to.columns, to.table.PartitionKeys = names, slices.Clone(keys) // an earlier attempt may have had other types
 		columns, err := columnsOf(ctx, s, relation)
 		if err != nil {

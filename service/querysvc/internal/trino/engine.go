@@ -35,12 +35,12 @@ type Engine struct {
 type run struct {
 	*Engine
 	executor.Request
-	store  *metastore.Store
-	sink   executor.Sink
-	stats  executor.Stats
-	unnest rewrite.Unnest
-	began  time.Time
-	sent   bool // the sink has been called
+	store       *metastore.Store
+	sink        executor.Sink
+	stats       executor.Stats
+	corrections rewrite.Corrections
+	began       time.Time
+	sent        bool // the sink has been called
 
 	// These belong to one attempt.
 	session  *gateway.Session
@@ -85,7 +85,7 @@ func (r *run) withSession(ctx context.Context, work func(context.Context) error)
 			case !renewed && slices.Contains(missingCatalog, e.ErrorName) && r.Gateway.Lost(ctx, r.session.Catalogs()):
 				renewed = true
 				continue
-			case r.text != nil && r.unnest.Correct(r.text, e):
+			case r.text != nil && r.corrections.Correct(r.text, e):
 				continue
 			}
 			err = cmp.Or(r.session.Cause(e), r.explain(e))

@@ -190,7 +190,10 @@ func optimizeCondition(text string) (string, error) {
 		}
 		return err == nil
 	})
-	clause := " WHERE " + condition.Range().In(text)
+	if err == nil {
+		text, err = rewrite.Literals(text, condition)
+	}
+	clause := " WHERE " + text
 	return clause, cmp.Or(err, rewrite.Verify("SELECT 1"+clause, nil))
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/internal/lake/hive"
 	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
+	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/fraction"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/syntax"
 	"github.com/runnel-io/runnel/service/querysvc/internal/metastore"
 	"github.com/runnel-io/runnel/service/querysvc/internal/trino/gateway"
@@ -26,8 +27,10 @@ var metadataTables = strings.Fields("partitions properties files manifests all_m
 
 func (r *run) rewrite(ctx context.Context, n syntax.Node) (*rewrite.Text, error) {
 	rewriter := &rewrite.Rewriter{
-		Database: r.store.Database, Parameters: r.Parameters, Unnest: &r.unnest,
-		Target: func(name ddl.Name, st syntax.Statement) (string, error) { return r.existingTarget(ctx, name, st) },
+		Database: r.store.Database, Parameters: r.Parameters, Corrections: &r.corrections,
+		Target: func(name ddl.Name, st syntax.Statement) (string, []fraction.Column, error) {
+			return r.existingTarget(ctx, name, st)
+		},
 		Resolve: func(name ddl.Name) (_ rewrite.Source, err error) {
 			if _, known := r.sources[name]; !known {
 				r.sources[name], err = r.resolve(ctx, name)

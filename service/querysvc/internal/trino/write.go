@@ -8,13 +8,16 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/catalog"
+	"github.com/runnel-io/runnel/internal/lake/hive"
 	"github.com/runnel-io/runnel/internal/lake/trinoclient"
 	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
+	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/fraction"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/syntax"
 	"github.com/runnel-io/runnel/service/querysvc/internal/output"
 	"github.com/runnel-io/runnel/service/querysvc/internal/partition"
+	"github.com/runnel-io/runnel/service/querysvc/internal/scan"
 	"github.com/runnel-io/runnel/service/querysvc/internal/serde"
 	"github.com/runnel-io/runnel/service/querysvc/internal/trino/gateway"
 	"github.com/runnel-io/runnel/service/querysvc/internal/trino/rewrite"
@@ -38,10 +41,10 @@ func (r *run) target(ctx context.Context, name ddl.Name, connector gateway.Conne
 }
 
 // existingTarget checks rights that the gateway checks again, so that a statement fails before its work.
-func (r *run) existingTarget(ctx context.Context, name ddl.Name, st syntax.Statement) (string, error) {
+func (r *run) existingTarget(ctx context.Context, name ddl.Name, st syntax.Statement) (string, []fraction.Column, error) {
 	t, err := r.store.Table(ctx, name)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	connector, err := connectorOf(t)
 	switch _, isInsert := st.(*syntax.Insert); {
@@ -56,11 +59,25 @@ func (r *run) existingTarget(ctx context.Context, name ddl.Name, st syntax.State
 		err = r.store.MayRegister(name)
 	}
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	r.changed = name
 	p := serde.Properties(&t.TableInput, t.StorageDescriptor)
-	return r.target(ctx, name, connector, cmp.Or(p["parquet.compression"], p["orc.compress"], p["write.compression"], p["write_compression"]))
+	target, err := r.target(ctx, name, connector, cmp.Or(p["parquet.compression"], p["orc.compress"], p["write.compression"], p["write_compression"]))
+	return target, r.writtenColumns(ctx, t), err
+}
+
+// writtenColumns returns a table's columns in the order of INSERT.
+func (r *run) writtenColumns(ctx context.Context, t *catalog.Table) []fraction.Column {
+	if t.TableFormat() == catalog.Iceberg {
+		// The catalog's copy of the schema may be missing or stale. It serves for tables that only Trino can read.
+		if fields, err := scan.IcebergColumns(ctx, r.store.Lake, t); err == nil {
+			return lists.Map(fields, func(f hive.Field) fraction.Column { return fraction.Column{Name: f.Name, Type: spell(f.Type)} })
+		}
+	}
+	return lists.Map(slices.Concat(t.Columns(), t.PartitionKeys), func(c catalog.Column) fraction.Column {
+		return fraction.Column{Name: c.Name, Type: c.Type}
+	})
 }
 
 func (r *run) createTableAs(ctx context.Context, st *syntax.CreateTableAs) (*rewrite.Text, error) {

@@ -18,6 +18,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/internal/lib/lists"
+	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/fraction"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/functions"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/library"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/sqltype"
@@ -42,6 +43,8 @@ type Options struct {
 	Parameters []string
 	// Convert, if set, returns the type that a column of the result must get.
 	Convert func(column int, t *sqltype.Type) (*sqltype.Type, error)
+	// Target has the existing columns into which the result is inserted, if any.
+	Target []fraction.Column
 	// Named gives the columns their own names in Result.SQL, as a view needs.
 	Named bool
 }
@@ -76,6 +79,13 @@ func Query(sql string, o Options) (*Result, error) {
 	}
 	if err := c.parseParameters(tree); err != nil {
 		return nil, err
+	}
+	replacements, err := fraction.Resolve(tree, c.parameters, o.Target)
+	if err != nil {
+		return nil, err
+	}
+	for literal, replacement := range replacements {
+		*literal = replacement
 	}
 	q := c.result(c.query(tree, nil))
 	// A query that is invalid anywhere is not Athena's, even if another part is unsupported.

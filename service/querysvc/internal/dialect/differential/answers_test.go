@@ -19,7 +19,8 @@ var (
 
 // answer is a case with what Trino made of it.
 type answer struct {
-	SQL      string              `json:"sql"`
+	SQL      string              `json:"-"` // for the default engine
+	TrinoSQL string              `json:"sql"`
 	Types    []string            `json:"types,omitempty"`
 	Rows     [][]json.RawMessage `json:"rows,omitempty"`
 	Error    string              `json:"error,omitempty"`
@@ -61,9 +62,14 @@ func loadAnswers(t *testing.T, topic string) (all []*answer) {
 	for _, line := range readLines(t, topic+".jsonl") {
 		a := &answer{}
 		must(t, json.Unmarshal([]byte(line), a))
-		stored[a.SQL] = a
+		stored[a.TrinoSQL] = a
 	}
-	for _, sql := range readLines(t, topic+".sql") {
+	var cases []spelling
+	for _, line := range readLines(t, topic+".sql") {
+		cases = append(cases, spellings(t, line)...)
+	}
+	for _, c := range cases {
+		sql := c.trino
 		a := stored[sql]
 		switch {
 		case a == nil && updating && trinoURL != "":
@@ -77,6 +83,7 @@ func loadAnswers(t *testing.T, topic string) (all []*answer) {
 				t.Errorf("Trino's answer has changed:\nstored %s   now %s", encode(t, a), encode(t, live))
 			}
 		}
+		a.SQL = c.athena
 		all = append(all, a)
 	}
 	return all
@@ -92,7 +99,7 @@ func saveAnswers(t *testing.T, topic string, all []*answer) {
 
 func record(t *testing.T, sql string) *answer {
 	a := askTrino(t, asQuery(sql))
-	a.SQL, a.Invalid = sql, a.Error != "" && askTrino(t, "EXPLAIN (TYPE VALIDATE) "+asQuery(sql)).Error != ""
+	a.TrinoSQL, a.Invalid = sql, a.Error != "" && askTrino(t, "EXPLAIN (TYPE VALIDATE) "+asQuery(sql)).Error != ""
 	if !isOrdered(asQuery(sql)) {
 		slices.SortFunc(a.Rows, func(x, y []json.RawMessage) int { return strings.Compare(encode(t, x), encode(t, y)) })
 	}

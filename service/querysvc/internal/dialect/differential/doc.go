@@ -4,6 +4,9 @@
 // equal, apart from the length of a varchar. Where Trino fails, the default engine must fail. It may reject only the cases
 // whose answers are marked so. By default, half of the cases run as written and half through sub-queries.
 //
+// Trino reads 1.0 as a decimal, and Athena as a double, so a line with such a literal gives two cases. In one, the default
+// engine gets DECIMAL '1.0'. In the other, Trino gets 1.0e0. TOPIC.jsonl has the text that Trino got.
+//
 //	TRINO_URL=URL UPDATE_GOLDEN=1   records the missing answers, and marks the cases that are rejected now
 //	UPDATE_GOLDEN=1                 only updates those marks
 //	TRINO_URL=URL                   checks that Trino still gives every stored answer

@@ -8,7 +8,7 @@ const (
 	NullLiteral    LiteralKind = iota
 	BooleanLiteral             // true or false
 	IntegerLiteral             // an int64 in decimal digits
-	DecimalLiteral             // as written, without underscores: 1.50, .5, 1.
+	DecimalLiteral             // as written, without underscores: 1.50, .5, 1.; package fraction decides its type
 	DoubleLiteral              // as written: 1e3
 	StringLiteral              // the decoded text
 	BinaryLiteral              // the decoded bytes

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/syntax"
@@ -12,6 +13,22 @@ func (w *walker) call(c *syntax.Call) {
 		w.text.insert(c.Start, " CAST(")
 		w.text.replace(syntax.Span{Start: c.End - 1, End: c.End}, ") AS timestamp(3))")
 	}
+}
+
+// truncate lets truncate(x, digits) take a double, such as 100.0 * a / b. Trino has it only for decimals.
+func (w *walker) truncate(c *syntax.Call) {
+	if len(c.Args) != 2 || c.Name.String() != "truncate" || w.text.source[c.End-1] != ')' {
+		return
+	}
+	id := w.guesses
+	if w.guesses++; !w.Corrections.isWrong(id) {
+		w.text.replace(c.Name.Span, fmt.Sprintf(" truncate/*%d*/", id))
+		return
+	}
+	w.text.replace(c.Name.Span, " CAST(truncate")
+	w.text.insert(c.Args[0].Range().Start, "CAST(")
+	w.text.insert(c.Args[0].Range().End, " AS decimal(38, 18))")
+	w.text.replace(syntax.Span{Start: c.End - 1, End: c.End}, ") AS double)")
 }
 
 // subscript makes m['key'] NULL if the map lacks the key. Trino would fail, and still does for other

@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/lake/trinoclient"
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
+	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/fraction"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/syntax"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -34,14 +35,14 @@ type Rewriter struct {
 	Parameters []string
 	// Resolve authorizes and looks up a table that the statement reads.
 	Resolve func(ddl.Name) (Source, error)
-	// Target does the same for the table that the statement changes, and returns its name in Trino.
-	Target func(ddl.Name, syntax.Statement) (string, error)
-	Unnest *Unnest
+	// Target does the same for the table that the statement changes, and returns its name in Trino and its columns.
+	Target      func(ddl.Name, syntax.Statement) (string, []fraction.Column, error)
+	Corrections *Corrections
 
 	FileSize bool // is set if the statement or a view uses "$file_size"
 
 	views               []ddl.Name
-	references, unnests int
+	references, guesses int
 	bytes               int
 }
 
@@ -74,7 +75,8 @@ type walker struct {
 	text         *Text
 	database     string
 	parameters   []string
-	placeholders int
+	placeholders []*syntax.Parameter
+	written      []fraction.Column // of the table that the statement changes
 	named        map[string]int    // the items of WITH that are in scope
 	renamed      map[ddl.Name]bool // tables that Trino does not know by their database
 	hidden       []string
@@ -89,8 +91,11 @@ func (r *Rewriter) rewrite(sql string, n syntax.Node, database string, parameter
 	if err := cmp.Or(r.grow(len(sql)), w.visit(n, nil)); err != nil {
 		return nil, err
 	}
-	if w.placeholders != len(parameters) {
-		return nil, invalid("incorrect number of parameters: expected %d but found %d", w.placeholders, len(parameters))
+	if len(w.placeholders) != len(parameters) {
+		return nil, invalid("incorrect number of parameters: expected %d but found %d", len(w.placeholders), len(parameters))
+	}
+	if err := w.fillLiterals(n); err != nil {
+		return nil, err
 	}
 	w.shortenQualifiers()
 	w.text.apply()
@@ -198,13 +203,13 @@ func (w *walker) edit(n, parent syntax.Node) error {
 		w.unnest(n, parent)
 	case *syntax.Call:
 		w.call(n)
+		w.truncate(n)
 	case *syntax.Subscript:
 		w.subscript(n)
 	case *syntax.Ident:
 		w.FileSize = w.FileSize || n.Lower() == "$file_size"
 	case *syntax.Parameter:
-		if w.placeholders++; n.Index < len(w.parameters) {
-			w.text.replace(n.Span, " "+parameter(w.parameters[n.Index])+" ")
+		if w.placeholders = append(w.placeholders, n); n.Index < len(w.parameters) {
 			return w.grow(len(w.parameters[n.Index]))
 		}
 	case *syntax.Current:
@@ -235,7 +240,8 @@ func (w *walker) target(written syntax.Name, statement syntax.Statement) error {
 	if err != nil {
 		return err
 	}
-	sql, err := w.Target(name, statement)
+	sql, columns, err := w.Target(name, statement)
+	w.written = columns
 	w.text.replace(written.Span, " "+sql+" ")
 	return err
 }

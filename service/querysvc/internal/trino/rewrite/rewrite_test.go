@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/service/querysvc/internal/ddl"
+	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/fraction"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/syntax"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -21,8 +22,10 @@ func run(sql string, parameters ...string) (*Text, error) {
 		return nil, err
 	}
 	r := &Rewriter{
-		Database: "d", Parameters: parameters, Unnest: &Unnest{},
-		Target: func(n ddl.Name, _ syntax.Statement) (string, error) { return "c.d.target", nil },
+		Database: "d", Parameters: parameters, Corrections: &Corrections{},
+		Target: func(n ddl.Name, _ syntax.Statement) (string, []fraction.Column, error) {
+			return "c.d.target", targetColumns, nil
+		},
 		Resolve: func(n ddl.Name) (Source, error) {
 			if view, ok := views[n.Table]; ok {
 				return Source{View: view, Database: "own"}, nil
@@ -105,6 +108,9 @@ func TestPosition(t *testing.T) {
 func FuzzEveryTableIsResolved(f *testing.F) {
 	for sql := range rewritten {
 		f.Add(sql, "1")
+	}
+	for _, sql := range fractionCases {
+		f.Add(strings.ReplaceAll(sql, "~", ""), "1.0")
 	}
 	f.Add("SELECT ? FROM UNNEST(?) t(a)", "ARRAY['a']")
 	f.Fuzz(func(t *testing.T, sql, value string) {
