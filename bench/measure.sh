@@ -46,7 +46,7 @@ tables() {
 	PATH=$PWD/bin/dynalite/node_modules/.bin:$PATH benchmark integration 'Dynalite|ChangeLatency' ./service/tablesvc -benchtime 1x
 }
 
-buckets() { benchmark "" LargeObject ./service/bucketsvc -benchtime 3x; }
+buckets() { benchmark "" LargeObject ./service -benchtime 3x; }
 
 sql() {
 	test/real/flink/install.sh

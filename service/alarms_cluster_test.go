@@ -1,7 +1,6 @@
 package service_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"sync"
@@ -24,7 +23,7 @@ func TestAlarmThroughFailures(t *testing.T) {
 		nodes := testcluster.StartCluster(t, 3, func(cfg *node.Config) {
 			cfg.Services = append(cfg.Services, func(env *service.Env) service.Service {
 				envs.Store(env.NodeID, env)
-				return alarmsIdle{}
+				return idle{}
 			})
 		})
 		via, caller := nodes[0], &auth.Caller{Realm: stream.Realm{Account: "000000000000", Region: "eu-west-1"}}
@@ -87,8 +86,3 @@ func TestAlarmThroughFailures(t *testing.T) {
 		expect(0, "AlarmName", "DescribeAlarmHistory", `{}`)
 	})
 }
-
-type alarmsIdle struct{}
-
-func (alarmsIdle) Register(*service.Registry) error { return nil }
-func (alarmsIdle) Run(context.Context) error        { return nil }

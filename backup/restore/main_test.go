@@ -1,4 +1,4 @@
-package restore
+package restore_test
 
 import (
 	"testing"

@@ -23,8 +23,8 @@ import (
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/awscall"
-	"github.com/runnel-io/runnel/service/stacksvc"
 	"github.com/runnel-io/runnel/service/stacksvc/internal/provider"
+	"github.com/runnel-io/runnel/service/stacksvc/internal/resourcetypes"
 	"github.com/runnel-io/runnel/service/stacksvc/internal/state"
 	"github.com/runnel-io/runnel/service/stacksvc/internal/template"
 	"github.com/runnel-io/runnel/stream"
@@ -126,7 +126,8 @@ func (idle) Run(context.Context) error        { return nil }
 func start(t testing.TB, count int, change ...func(*node.Config)) *cluster {
 	c := &cluster{TB: t, caller: &auth.Caller{Realm: stream.Realm{Account: "000000000000", Region: "eu-west-1"}}}
 	c.all = map[string]thing{}
-	stacksvc.AddType(t, "Test::Thing", c.kind())
+	resourcetypes.ForTests = map[string]*provider.Type{"Test::Thing": c.kind()}
+	t.Cleanup(func() { resourcetypes.ForTests = nil })
 	ring, buckets := clustertest.Keys(t), t.TempDir()
 	c.nodes = testcluster.StartCluster(t, count, append([]func(*node.Config){func(cfg *node.Config) {
 		cfg.Keys, cfg.Broker.Now, cfg.Logger = ring, c.now, slog.New(slog.DiscardHandler)

@@ -34,12 +34,9 @@ type Service struct {
 	engine *engine.Engine
 }
 
-// resourceTypes is a variable so that tests can add a type that fails on request.
-var resourceTypes = resourcetypes.All
-
 // New returns the service.
 func New(env *service.Env, cfg appconfig.Stacks) *Service {
-	return &Service{env, engine.New(env, func() map[string]*provider.Type { return resourceTypes(env, cfg) }, cfg.SkipUnsupported)}
+	return &Service{env, engine.New(env, func() map[string]*provider.Type { return resourcetypes.All(env, cfg) }, cfg.SkipUnsupported)}
 }
 
 // Register implements service.Service.

@@ -39,7 +39,7 @@ func (r *clusterCmd) replace(ctx context.Context, c *client.Client, name, with s
 	if err != nil {
 		return err
 	}
-	old, err := nodeOrNamesake(&before, name, false)
+	old, err := NodeOrNamesake(&before, name, false)
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (r *clusterCmd) replace(ctx context.Context, c *client.Client, name, with s
 	}
 	var successor client.NodeStatus
 	if with != "" {
-		if successor, err = nodeOrNamesake(&s, with, true); err != nil {
+		if successor, err = NodeOrNamesake(&s, with, true); err != nil {
 			return err
 		}
 	}
@@ -71,9 +71,9 @@ func (r *clusterCmd) replace(ctx context.Context, c *client.Client, name, with s
 	return r.done(&s, "node %s has been replaced and removed", old.ID)
 }
 
-// nodeOrNamesake is nodeOf for an address that two members may share, because a new
+// NodeOrNamesake is nodeOf for an address that two members may share, because a new
 // node can take the address of a lost one. It prefers the member whose Reached is reached.
-func nodeOrNamesake(s *client.ClusterStatus, name string, reached bool) (client.NodeStatus, error) {
+func NodeOrNamesake(s *client.ClusterStatus, name string, reached bool) (client.NodeStatus, error) {
 	for _, n := range s.Nodes {
 		if n.Peer == name && n.State != client.NodeRemoved && n.Reached == reached {
 			return n, nil
@@ -104,7 +104,7 @@ func (r *clusterCmd) awaitSuccessor(ctx context.Context, c *client.Client, s cli
 // successorMissing returns why no node can take over from old yet, or "" if one can.
 func successorMissing(s *client.ClusterStatus, old, with string) string {
 	if with != "" {
-		if n, err := nodeOrNamesake(s, with, true); err != nil || !n.Reached {
+		if n, err := NodeOrNamesake(s, with, true); err != nil || !n.Reached {
 			return "node " + with + " has not joined or does not respond"
 		}
 	}

@@ -38,7 +38,7 @@ The admin address serves the same check at /readyz, and a liveness check at /hea
 	return cli.Bind(cmd, s, func(ctx context.Context, _ []string) error {
 		ctx, cancel := context.WithTimeout(ctx, healthPatience)
 		defer cancel()
-		said, err := askReady(ctx, admin)
+		said, err := AskReady(ctx, admin)
 		if err != nil {
 			return err
 		}
@@ -49,8 +49,8 @@ The admin address serves the same check at /readyz, and a liveness check at /hea
 
 const adminPortHint = "--admin takes the node's admin address, on port 7071 by default."
 
-// askReady returns the response of a node that is ready, or else an error with exit code 3.
-func askReady(ctx context.Context, admin string) (string, error) {
+// AskReady returns the response of a node that is ready, or else an error with exit code 3.
+func AskReady(ctx context.Context, admin string) (string, error) {
 	fail := func(hint, format string, args ...any) (string, error) {
 		return "", &cli.Failure{Code: cli.ExitUnavailable, Err: fmt.Errorf(format, args...), Hint: hint}
 	}

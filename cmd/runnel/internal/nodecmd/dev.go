@@ -92,7 +92,7 @@ func dev(ctx context.Context, std process, cfg *config.Dev) (failure error) {
 	}
 	heap := limitMemory(&cfg.Node, cfg.Nodes)
 	defer shrinkWhenQuiet()()
-	noteUnusedData(std.Err, cfg)
+	NoteUnusedData(std.Err, cfg)
 	if cfg.Nodes > 1 {
 		return devCluster(ctx, std, cfg, heap)
 	}

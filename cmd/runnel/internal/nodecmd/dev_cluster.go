@@ -106,9 +106,9 @@ func devCluster(ctx context.Context, std process, cfg *config.Dev, heap int64) e
 	return nil
 }
 
-// noteUnusedData says so if the data directory holds data of a run with another
+// NoteUnusedData says so if the data directory holds data of a run with another
 // --nodes that this run does not open. Otherwise its streams would seem to be lost.
-func noteUnusedData(w io.Writer, cfg *config.Dev) {
+func NoteUnusedData(w io.Writer, cfg *config.Dev) {
 	hasStore := func(dir string) bool {
 		_, err := os.Stat(node.StoreDir(dir))
 		return err == nil

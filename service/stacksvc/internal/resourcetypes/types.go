@@ -44,6 +44,9 @@ func All(env *service.Env, cfg appconfig.Stacks) map[string]*provider.Type {
 	return bindAll(env, &settings{warehouses: cfg.Warehouses, runtimes: cfg.Runtimes, localBuckets: cfg.LocalBuckets})
 }
 
+// ForTests has further types, such as one that fails on request. Tests set it before they start a node.
+var ForTests map[string]*provider.Type
+
 func bindAll(env *service.Env, cfg *settings) map[string]*provider.Type {
 	if env != nil {
 		cfg.aws, cfg.messaging, cfg.unkept = &env.AWS, env.Messaging, env.Unkept
@@ -53,6 +56,7 @@ func bindAll(env *service.Env, cfg *settings) map[string]*provider.Type {
 	for name, k := range kinds() {
 		all[name] = k.bind(cfg)
 	}
+	maps.Copy(all, ForTests)
 	return all
 }
 
