@@ -100,9 +100,10 @@ func (a *analysis) call(n *syntax.Call, s *scope) *flow {
 		return nil
 	}
 	switch n.Name.String() {
-	case "if", "coalesce", "try", "greatest", "least", "min", "max", "abs", "map", "map_from_entries":
+	case "if", "coalesce", "try", "greatest", "least", "min", "max", "abs", "map", "map_from_entries",
+		"lag", "lead", "first_value", "last_value", "nth_value", "arbitrary", "any_value":
 		return join(args...)
-	case "sum", "round":
+	case "sum", "round", "truncate", "floor", "ceil", "ceiling":
 		return compute(args...)
 	case "nullif", "element_at":
 		join(args[1:]...).mark(compared)

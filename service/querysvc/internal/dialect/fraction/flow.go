@@ -6,10 +6,11 @@ import "slices"
 type use uint8
 
 const (
-	compared  use = 1 << iota
-	converted     // by a cast to a decimal
-	stored        // in a decimal column
-	visible       // anything else: the value's type can affect the result
+	compared       use = 1 << iota
+	resultCompared     // the result of arithmetic on it is compared
+	converted          // by a cast to a decimal
+	stored             // in a decimal column
+	visible            // anything else: the value's type can affect the result
 )
 
 // flow stands for a literal, or for an expression or column whose type depends on literals. A use of it is a use of all
@@ -40,7 +41,7 @@ func unify(a, b *flow) *flow {
 	return f
 }
 
-// compute returns the flow of a sum or a similar result. It is exact only on its way into a decimal column:
+// compute returns the flow of a sum or a similar result. It is exact only on its way into a decimal column or cast:
 // SET balance = balance + 0.01 must not round the balance, but 0.1 + 0.2 = 0.3 is false, as in Athena.
 func compute(operands ...*flow) *flow {
 	f := join(operands...)
@@ -54,8 +55,8 @@ func (f *flow) mark(u use) {
 	if f == nil || f.uses&u == u {
 		return
 	}
-	if f.uses |= u; f.computed && u&^stored != 0 {
-		u |= visible
+	if f.uses |= u; f.computed && u&compared != 0 {
+		u |= resultCompared
 	}
 	for _, source := range f.sources {
 		source.mark(u)

@@ -56,6 +56,9 @@ func Resolve(statement syntax.Node, parameters []syntax.Expr, target []Column) (
 	}
 	for _, l := range found {
 		uses := a.literals[l].uses
+		if uses&resultCompared != 0 && uses&(stored|converted) == 0 { // a filter must not round what is stored
+			uses |= visible
+		}
 		exact, fits := asDecimal(l.Value)
 		switch {
 		case uses&stored != 0 && uses&visible != 0 && !survivesDouble(l.Value):
