@@ -22,8 +22,11 @@ type Service struct {
 	issuer *sts.Issuer
 }
 
+// Config has the settings of the service.
+type Config = appconfig.Roles
+
 // New returns the service. It sets env.Roles, and makes env.Guard accept sessions of roles.
-func New(env *service.Env, cfg appconfig.Roles) *Service {
+func New(env *service.Env, cfg Config) *Service {
 	s := &Service{env: env, store: store.New(env)}
 	s.issuer = sts.New(env, cfg, s.store)
 	env.Roles = s.issuer

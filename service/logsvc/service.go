@@ -34,8 +34,11 @@ type Service struct {
 	subscriptions *subscription.Service
 }
 
+// Config has the settings of the service.
+type Config = appconfig.Logs
+
 // New returns the service, and sets env.Logs.
-func New(env *service.Env, cfg appconfig.Logs) *Service {
+func New(env *service.Env, cfg Config) *Service {
 	// A node that does not run the service still holds its streams, and may lead the metadata.
 	env.Broker.Caps().SetLogCaps(logstore.Caps{
 		GroupBytes: cmp.Or(cfg.GroupBytes, appconfig.DefaultLogGroupBytes), AccountBytes: cmp.Or(cfg.AccountBytes, appconfig.DefaultLogAccountBytes),

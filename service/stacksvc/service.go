@@ -34,8 +34,11 @@ type Service struct {
 	engine *engine.Engine
 }
 
+// Config has the settings of the service.
+type Config = appconfig.Stacks
+
 // New returns the service.
-func New(env *service.Env, cfg appconfig.Stacks) *Service {
+func New(env *service.Env, cfg Config) *Service {
 	return &Service{env, engine.New(env, func() map[string]*provider.Type { return resourcetypes.All(env, cfg) }, cfg.SkipUnsupported)}
 }
 
