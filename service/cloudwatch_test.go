@@ -43,7 +43,7 @@ func upgraded(t *testing.T, old *testcluster.Node) *testNode {
 	return n
 }
 
-func retry(t *testing.T, f func(context.Context) error) {
+func retryUntilOK(t *testing.T, f func(context.Context) error) {
 	t.Helper()
 	testenv.EventuallyNoError(t, "the call succeeds", func() error { return f(t.Context()) })
 }
@@ -65,7 +65,7 @@ func (n *testNode) awaitSum(metric string, sum float64, gap string) {
 	n.t.Helper()
 	at := func(d time.Duration) string { return time.Now().Add(d).UTC().Format(time.RFC3339) }
 	url := n.url + cloudWatchAction + "GetMetricStatistics&Statistics.member.1=Sum&Period=86400&StartTime=" + at(-time.Hour) + "&EndTime=" + at(time.Hour) + "&" + metric
-	retry(n.t, func(context.Context) error {
+	retryUntilOK(n.t, func(context.Context) error {
 		response, err := testnet.HTTPClient(n.t).Do(n.request("GET", url, ""))
 		if err != nil {
 			return err
@@ -120,7 +120,7 @@ func TestMetricsOnThreeNodes(t *testing.T) {
 		if err := first.Broker().Change(t.Context(), broker.Change{Op: broker.ChangeFinalize, Version: metadata.VersionKinds}); err != nil {
 			t.Fatal(err)
 		}
-		retry(t, func(ctx context.Context) error {
+		retryUntilOK(t, func(ctx context.Context) error {
 			page, err := first.KV().Scan(ctx, "cloudwatch", kv.Query{Range: kv.Prefix([]byte("c"))})
 			if err == nil && len(page.Items) != len(nodes) {
 				err = fmt.Errorf("%d chunks are saved", len(page.Items))

@@ -19,7 +19,7 @@ import (
 // awaitDiagnosis waits for a diagnosis with the given finding and the disks of that many nodes.
 func (n *testNode) awaitDiagnosis(result, seen string, disks int) *runnelv1.DiagnoseResponse {
 	resp := &runnelv1.DiagnoseResponse{}
-	retry(n.t, func(context.Context) error {
+	retryUntilOK(n.t, func(context.Context) error {
 		resp.Reset()
 		call := n.call(aws.Credentials{}, runnelv1.DoctorService_Diagnose_FullMethodName)
 		_ = call.SendMsg(&runnelv1.DiagnoseRequest{}) // RecvMsg returns the error

@@ -82,7 +82,7 @@ func (p *pipelines) await(n *testNode) {
 	p.t.Helper()
 	queues := n.Client(p.t).Queues()
 	for i := range pipelineQueues {
-		retry(p.t, func(ctx context.Context) error {
+		retryUntilOK(p.t, func(ctx context.Context) error {
 			got, err := queues.ReceiveQueueRecords(ctx, &runnelv1.ReceiveQueueRecordsRequest{
 				Queue: fmt.Sprint("q", i), Limit: 10, WaitMs: 5000, VisibilityTimeoutSeconds: new(uint32(3600)),
 			})

@@ -173,9 +173,9 @@ func TestExistingWorkSpreadsOverNewNodes(t *testing.T) {
 		w.run(3 * time.Second)
 		writers.Wait()
 		for _, table := range tables {
-			retry(t, func(ctx context.Context) error { return table.checkChanges(ctx, w.c) })
+			retryUntilOK(t, func(ctx context.Context) error { return table.checkChanges(ctx, w.c) })
 		}
-		retry(t, func(context.Context) error {
+		retryUntilOK(t, func(context.Context) error {
 			w.receive()
 			for i, seen := range w.received {
 				for n := 1; n <= w.puts; n++ {

@@ -42,7 +42,7 @@ func (n *testNode) traffic(key aws.Credentials) runnelv1.TrafficServiceClient {
 
 // feed puts a record into a stream of one shard, which it creates if needed.
 func (n *testNode) feed(name string) (seq stream.Sequence) {
-	retry(n.t, func(ctx context.Context) error {
+	retryUntilOK(n.t, func(ctx context.Context) error {
 		if !n.Broker().Exists(name) {
 			if err := n.Broker().CreateStream(ctx, broker.StreamSpec{Name: name, Shards: 1}); err != nil {
 				return err
@@ -79,7 +79,7 @@ func TestTrafficFollowsRights(t *testing.T) {
 			caller       runnelv1.TrafficServiceClient
 			region, want string
 		}{{own, "us-east-1", "open"}, {own, "eu-west-1", abroad}, {other, "us-east-1", foreign}} {
-			retry(t, func(ctx context.Context) error {
+			retryUntilOK(t, func(ctx context.Context) error {
 				for _, name := range []string{"secret", "open", abroad, foreign} {
 					n.feed(name)
 				}
@@ -155,7 +155,7 @@ func TestTrafficOnThreeNodes(t *testing.T) {
 		checkpoint := lagAfter("s", first.feed("s").String())
 		for _, n := range nodes {
 			c := (&testNode{Node: n, t: t}).traffic(aws.Credentials{})
-			retry(t, func(ctx context.Context) error {
+			retryUntilOK(t, func(ctx context.Context) error {
 				first.feed("s")
 				if resp, err := c.GetTraffic(ctx, &runnelv1.GetTrafficRequest{Stream: "s"}); len(resp.GetShards()) != 1 || len(resp.MissingNodes) > 0 {
 					return fmt.Errorf("traffic at %s: %v, %v", n.ID(), resp, err)
@@ -168,7 +168,7 @@ func TestTrafficOnThreeNodes(t *testing.T) {
 		}
 		stopped, c := nodes[2].ID(), first.traffic(aws.Credentials{})
 		nodes[2].Stop()
-		retry(t, func(ctx context.Context) error {
+		retryUntilOK(t, func(ctx context.Context) error {
 			if resp, err := c.ListTraffic(ctx, &runnelv1.ListTrafficRequest{}); !slices.Equal(resp.GetMissingNodes(), []string{stopped}) {
 				return fmt.Errorf("after %s has stopped: %v, %v", stopped, resp, err)
 			}

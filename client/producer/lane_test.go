@@ -4,9 +4,13 @@ import (
 	"math"
 	"testing"
 
+	"go.uber.org/goleak"
+
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/stream"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // A list whose pages are of different times, with the parents of a merge and their child, gives
 // way to the right one, though no shard in that is newer.
