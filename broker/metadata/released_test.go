@@ -4,10 +4,14 @@ import "testing"
 
 // lastReleasedVersion is the newest format version of the last release. Raise it at a release, and add
 // that release's commands to releasedMinVersions.
-const lastReleasedVersion = 5
+const lastReleasedVersion = 6
 
 // releasedMinVersions holds the format version of each released command after lastOfVersion3.
-var releasedMinVersions = map[int]uint32{50: 4, 160: 5}
+var releasedMinVersions = map[int]uint32{
+	50:  4,
+	160: 5,
+	51:  6, 52: 6, 53: 6, 54: 6, 66: 6, 67: 6, 68: 6, 69: 6, 70: 6, 100: 6, 101: 6,
+}
 
 // A released binary halts at a command that it does not know, so its format version can gain none.
 func TestReleasedVersionsGainNoCommands(t *testing.T) {
