@@ -3,12 +3,16 @@
 package release
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
@@ -28,9 +32,8 @@ var adminRoutes = []string{
 func TestAdminAPI(t *testing.T) { forEachRelease(t, testAdminAPI) }
 
 func testAdminAPI(t *testing.T, r release) {
-	var apis []document
-	for _, p := range []processes.Program{r.program(t), currentProgram(t)} {
-		n := newNode(t, newSite(t, r), "server", "--bootstrap-expect", "1", "--pprof")
+	describe := func(p processes.Program) document {
+		n := newNode(t, newSiteWith(t, r, p), "server", "--bootstrap-expect", "1", "--pprof")
 		n.start(p)
 		data, s := newDataset("metrics"), n.connect(n.createAdminKey())
 		data.populate(s, r)
@@ -43,15 +46,40 @@ func testAdminAPI(t *testing.T, r release) {
 				return err == nil && strings.Contains(text, "runnel_table_destination_failing{")
 			})
 		}
-		apis = append(apis, describeAdminAPI(t, "http://"+n.Admin))
+		if r == lastRelease {
+			n.waitForListedMetrics()
+		}
+		api := describeAdminAPI(t, "http://"+n.Admin)
 		n.Stop()
+		return api
 	}
+	released := listOf(t, r, "admin.json", func() document { return describe(r.program(t)) })
 	for _, route := range adminRoutes {
-		if status := apis[0]["status of "+route]; status != http.StatusOK {
+		if status := released["status of "+route]; status != "200" {
 			t.Errorf("the release responds to %s with status %v", route, status)
 		}
 	}
-	diffDocuments(apis[0], apis[1]).wantNone(t)
+	diffDocuments(released, describe(currentProgram(t))).wantNone(t)
+}
+
+// waitForListedMetrics keeps the result from depending on the machine's speed, because some metrics
+// appear only after a service's next background pass.
+func (n *node) waitForListedMetrics() {
+	n.t.Helper()
+	if *writeLists {
+		time.Sleep(30 * time.Second) // No list says yet what to wait for.
+		return
+	}
+	listed := decode[document](n.t, readList(n.t, "admin.json"))
+	testenv.EventuallyNoError(n.t, "the node exports the release's metrics", func() error {
+		_, text, err := get("http://" + n.Admin + "/metrics")
+		for key := range listed {
+			if name, ok := strings.CutPrefix(key, "type of "); ok && !strings.Contains(text, "# TYPE "+name+" ") {
+				err = errors.Join(err, fmt.Errorf("%s is missing", name))
+			}
+		}
+		return err
+	})
 }
 
 // describeAdminAPI returns the status of each route, and the type and label names
@@ -62,7 +90,7 @@ func describeAdminAPI(t *testing.T, url string) document {
 	for _, route := range adminRoutes {
 		status, _, err := get(url + route)
 		check(t, err)
-		api["status of "+route] = status
+		api["status of "+route] = strconv.Itoa(status)
 	}
 	_, text, err := get(url + "/metrics")
 	check(t, err)

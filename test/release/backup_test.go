@@ -18,9 +18,12 @@ import (
 // TestReleasedClientBacksUpCompressedData runs the release's backup command against a finalized node,
 // which has compressed objects in its tier and compressed blocks on its disk.
 func TestReleasedClientBacksUpCompressedData(t *testing.T) {
-	t.Parallel()
+	forEachReleaseSince(t, secondRelease, testReleasedClientBacksUpCompressedData)
+}
+
+func testReleasedClientBacksUpCompressedData(t *testing.T, r release) {
 	current := currentProgram(t)
-	n := newNode(t, newSite(t, lastRelease), append([]string{"dev"}, evictLater...)...)
+	n := newNode(t, newSite(t, r), append([]string{"dev"}, evictLater...)...)
 	n.start(current)
 	n.CLI().MustRun(t, "cluster", "finalize")
 	admin := n.createAdminKey()
@@ -44,7 +47,7 @@ func TestReleasedClientBacksUpCompressedData(t *testing.T) {
 	check(t, workload.CountBlocks(t, n.GRPC, local.mixed(), client.WithKey(admin.ID, admin.Secret, "")).Want(blockmix.Plain, blockmix.Fast))
 
 	backup, released := t.TempDir(), n.CLI()
-	released.Binary = lastRelease.program(t).Binary
+	released.Binary = r.program(t).Binary
 	checkRestore := func() {
 		t.Helper()
 		current.MustRun(t, "backup", "verify", backup)
@@ -56,7 +59,7 @@ func TestReleasedClientBacksUpCompressedData(t *testing.T) {
 	released.MustRun(t, "backup", backup)
 	checkRestore()
 
-	// The node must detect damage, because the release cannot look inside a compressed object.
+	// The node must detect damage, because the second release cannot look inside a compressed object.
 	check(t, filepath.WalkDir(n.site.tier, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			writeFile(t, path, "damaged")

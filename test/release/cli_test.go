@@ -4,7 +4,6 @@ package release
 
 import (
 	"maps"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,10 +20,12 @@ var hiddenCommands = []string{"man"}
 func TestCommandLine(t *testing.T) { forEachRelease(t, testCommandLine) }
 
 func testCommandLine(t *testing.T, r release) {
-	released, current := helpOf(t, r.program(t)), helpOf(t, currentProgram(t))
+	commands := listOf(t, r, "commands.json", func() map[string]cliCommand { return listCommands(helpOf(t, r.program(t))) })
+	released := func(path []string) cliCommand { return commands[commandName(path)] }
+	current := helpOf(t, currentProgram(t))
 	// If the help's layout changed, the comparison could pass without seeing any flags.
-	want := cliFlag{argument: "required", variable: "RUNNEL_GRPC", preset: "127.0.0.1:7070"}
-	if got := parseHelp(released([]string{"server"})).flags["grpc"]; got != want {
+	want := cliFlag{Argument: "required", Variable: "RUNNEL_GRPC", Preset: "127.0.0.1:7070"}
+	if got := released([]string{"server"}).Flags["grpc"]; got != want {
 		t.Fatalf("the released server's --grpc was parsed as %+v, want %+v", got, want)
 	}
 	found := diffCommand(released, current, nil)
@@ -38,7 +39,7 @@ func TestCommandLineFindsPlantedBreaks(t *testing.T) {
 	t.Parallel()
 	// program returns the help of a small command tree, after plant has changed its leaf.
 	program := func(plant func(leaf *cobra.Command)) helpFunc {
-		return func(path []string) string {
+		return func(path []string) cliCommand {
 			root, group := &cobra.Command{Use: "runnel"}, &cobra.Command{Use: "stream"}
 			leaf := &cobra.Command{Use: "create NAME", Short: "Create a stream", Run: func(*cobra.Command, []string) {}}
 			leaf.Flags().IntP("shards", "s", 1, "`COUNT` of shards [$RUNNEL_SHARDS]")
@@ -51,7 +52,7 @@ func TestCommandLineFindsPlantedBreaks(t *testing.T) {
 			root.SetErr(&out)
 			root.SetArgs(append(slices.Clone(path), "--help"))
 			_ = root.Execute() // An error leaves no usage line in the output.
-			return out.String()
+			return parseHelp(out.String())
 		}
 	}
 	for _, c := range []struct {
@@ -75,28 +76,48 @@ func TestCommandLineFindsPlantedBreaks(t *testing.T) {
 	}
 }
 
-// helpFunc returns what a program prints for a command path followed by --help.
-type helpFunc func(path []string) string
+// helpFunc parses what a program prints for a command path followed by --help.
+type helpFunc func(path []string) cliCommand
 
 func helpOf(t *testing.T, p processes.Program) helpFunc {
-	p = p.With("HOME=" + filepath.Join(scratch, "home")) // the same for both binaries, because defaults include it
-	return func(path []string) string {
-		return p.Run(t, append(slices.Clone(path), "--help")...).Stdout
+	p = p.With("HOME=/nonexistent") // the same in every run, because defaults include it
+	return func(path []string) cliCommand {
+		return parseHelp(p.Run(t, append(slices.Clone(path), "--help")...).Stdout)
 	}
+}
+
+func commandName(path []string) string { return strings.Join(append([]string{"runnel"}, path...), " ") }
+
+// listCommands returns all commands of a program by name.
+func listCommands(help helpFunc) map[string]cliCommand {
+	commands := map[string]cliCommand{}
+	var visit func(path ...string)
+	visit = func(path ...string) {
+		command := help(path)
+		commands[commandName(path)] = command
+		for _, sub := range command.Subcommands {
+			visit(append(slices.Clone(path), sub)...)
+		}
+	}
+	visit()
+	for _, name := range hiddenCommands {
+		visit(name)
+	}
+	return commands
 }
 
 // diffCommand compares the command at path, and the commands below it.
 func diffCommand(oldHelp, newHelp helpFunc, path []string) (found breaks) {
-	name := strings.Join(append([]string{"runnel"}, path...), " ")
-	old, new := parseHelp(oldHelp(path)), parseHelp(newHelp(path))
+	name := commandName(path)
+	old, new := oldHelp(path), newHelp(path)
 	// For an unknown subcommand, cobra prints the help of its parent.
-	if new.depth != len(path)+1 {
+	if new.Depth != len(path)+1 {
 		found.addf("%s: removed", name)
 		return found
 	}
-	for _, flag := range slices.Sorted(maps.Keys(old.flags)) {
-		was := old.flags[flag]
-		is, ok := new.flags[flag]
+	for _, flag := range slices.Sorted(maps.Keys(old.Flags)) {
+		was := old.Flags[flag]
+		is, ok := new.Flags[flag]
 		if !ok {
 			found.addf("%s --%s: removed", name, flag)
 			continue
@@ -106,12 +127,12 @@ func diffCommand(oldHelp, newHelp helpFunc, path []string) (found breaks) {
 				found.addf("%s --%s: %s changed from %q to %q", name, flag, what, was, is)
 			}
 		}
-		compare("shorthand", was.shorthand, is.shorthand, true)
-		compare("environment variable", was.variable, is.variable, true)
-		compare("argument", was.argument, is.argument, false)
-		compare("default", was.preset, is.preset, false)
+		compare("shorthand", was.Shorthand, is.Shorthand, true)
+		compare("environment variable", was.Variable, is.Variable, true)
+		compare("argument", was.Argument, is.Argument, false)
+		compare("default", was.Preset, is.Preset, false)
 	}
-	for _, sub := range old.subcommands {
+	for _, sub := range old.Subcommands {
 		found = append(found, diffCommand(oldHelp, newHelp, append(slices.Clone(path), sub))...)
 	}
 	return found
@@ -119,16 +140,16 @@ func diffCommand(oldHelp, newHelp helpFunc, path []string) (found breaks) {
 
 // cliCommand is what a help page says about a command.
 type cliCommand struct {
-	depth       int // the number of words in the command's path, including "runnel"
-	subcommands []string
-	flags       map[string]cliFlag
+	Depth       int                `json:",omitempty"` // the number of words in the command's path, including "runnel"
+	Subcommands []string           `json:",omitempty"`
+	Flags       map[string]cliFlag `json:",omitempty"`
 }
 
 type cliFlag struct {
-	shorthand string
-	argument  string // "required", "[=VALUE]" if it is optional, or "" if there is none
-	variable  string
-	preset    string // the default
+	Shorthand string `json:",omitempty"`
+	Argument  string `json:",omitempty"` // "required", "[=VALUE]" if it is optional, or "" if there is none
+	Variable  string `json:",omitempty"`
+	Preset    string `json:",omitempty"` // the default
 }
 
 var (
@@ -141,12 +162,12 @@ var (
 )
 
 func parseHelp(help string) cliCommand {
-	c := cliCommand{flags: map[string]cliFlag{}}
+	c := cliCommand{Flags: map[string]cliFlag{}}
 	usage := usageLine.FindStringSubmatchIndex(help)
 	if usage == nil {
 		return c
 	}
-	c.depth = len(strings.Fields(help[usage[2]:usage[3]]))
+	c.Depth = len(strings.Fields(help[usage[2]:usage[3]]))
 	section := "Usage:"
 	for line := range strings.SplitSeq(help[usage[0]:], "\n") {
 		if !strings.HasPrefix(line, " ") && strings.HasSuffix(line, ":") {
@@ -156,14 +177,14 @@ func parseHelp(help string) cliCommand {
 			continue
 		}
 		if m := commandLine.FindStringSubmatch(line); m != nil {
-			c.subcommands = append(c.subcommands, m[1])
+			c.Subcommands = append(c.Subcommands, m[1])
 		}
 		if m := flagLine.FindStringSubmatch(line); m != nil {
-			f := cliFlag{shorthand: m[1], argument: m[4], variable: submatch(flagVariable, m[5]), preset: submatch(flagDefault, m[5])}
+			f := cliFlag{Shorthand: m[1], Argument: m[4], Variable: submatch(flagVariable, m[5]), Preset: submatch(flagDefault, m[5])}
 			if m[3] != "" && m[4] == "" {
-				f.argument = "required"
+				f.Argument = "required"
 			}
-			c.flags[m[2]] = f
+			c.Flags[m[2]] = f
 		}
 	}
 	return c

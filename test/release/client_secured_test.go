@@ -24,6 +24,7 @@ const securedName = account + "/" + otherRegion + "/orders"
 // Each part of the client has a key with only the permissions of its own calls, and knows one address.
 // Discovery and the checks of a stream's identity must need no others.
 func TestClientInASecuredCluster(t *testing.T) {
+	lastRelease.skipIfShort(t)
 	if testenv.Size(true, false) {
 		t.Skip("starts four nodes; set RUNNEL_FULL=1")
 	}

@@ -15,11 +15,14 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// A released node ignores the stream's ID and a member's release timeout. The client keeps its promises
+// The second release ignores the stream's ID and a member's release timeout. The client keeps its promises
 // without them.
 func TestClientAgainstAReleasedNode(t *testing.T) {
-	t.Parallel()
-	n := startWithStream(t, lastRelease.program(t), "2")
+	forEachReleaseSince(t, secondRelease, testClientAgainstAReleasedNode)
+}
+
+func testClientAgainstAReleasedNode(t *testing.T, r release) {
+	n := startWithStream(t, r.program(t), "2")
 	c, err := client.New(n.GRPC)
 	check(t, err)
 	defer c.Close()

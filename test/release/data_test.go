@@ -16,23 +16,8 @@ func TestReleasedData(t *testing.T) { forEachRelease(t, testReleasedData) }
 
 func testReleasedData(t *testing.T, r release) {
 	released, current := r.program(t), currentProgram(t)
-	original := newNode(t, newSite(t, r), "dev")
-	if r.hasServices() {
-		original.Args = append(original.Args, evictAtOnce...)
-	}
-	original.start(released)
-	admin := original.createAdminKey()
-	data, s := newDataset("old"), original.connect(admin)
-	if r.hasServices() {
-		data.createTieredStream(s, original)
-		original.Stop()
-		original.Args = append(original.Args, evictLater...)
-		original.start(released)
-		s = original.connect(admin)
-		data.checkOnlyInTier(s)
-		data.put(s, data.tiered(), true)
-	}
-	data.populate(s, r)
+	data, s := populateStandalone(t, r)
+	original, admin := s.node, s.key
 	want, wantKeys := data.observe(s), listKeys(s)
 	backup := original.backUp()
 
@@ -87,12 +72,38 @@ func testReleasedData(t *testing.T, r release) {
 		diffDocuments(want.inBackups(), data.observe(s)).wantNone(t)
 		data.shortenBuffers(s)
 		s.node.CLI().MustRun(t, "delivery", "resume", "--all", "--key", keyFile(t, s.key))
+		s.node.CLI().MustRun(t, "cluster", "resume")
 		data.resume(s)
 		data.waitAllDelivered(s)
 		data.observe(s)
 		s.node.Stop()
 		current.MustRun(t, "inspect", s.node.Dir)
 	})
+}
+
+// populateStandalone starts a node of a release and stores a dataset. If the release has a tier, some
+// records are only there.
+func populateStandalone(t *testing.T, r release) (*dataset, *session) {
+	t.Helper()
+	released := r.program(t)
+	n := newNode(t, newSite(t, r), "dev")
+	if r.hasServices() {
+		n.Args = append(n.Args, evictAtOnce...)
+	}
+	n.start(released)
+	admin := n.createAdminKey()
+	data, s := newDataset("old"), n.connect(admin)
+	if r.hasServices() {
+		data.createTieredStream(s, n)
+		n.Stop()
+		n.Args = append(n.Args, evictLater...)
+		n.start(released)
+		s = n.connect(admin)
+		data.checkOnlyInTier(s)
+		data.put(s, data.tiered(), true)
+	}
+	data.populate(s, r)
+	return data, s
 }
 
 // fork returns a copy of a stopped standalone node and its site.

@@ -61,6 +61,12 @@ func (d document) addAWS(s *session, action, format string, args ...any) json.Ra
 	return response
 }
 
+// addQuery is addAWS for session.query.
+func (d document) addQuery(s *session, action string, pairs ...string) {
+	s.t.Helper()
+	d.add(s.t, fmt.Sprint(action, pairs), s.query(action, pairs...))
+}
+
 func (d document) addCheckpoints(s *session, stream, name string) {
 	s.t.Helper()
 	group, err := s.DescribeGroup(s.ctx, stream, name)
@@ -106,6 +112,9 @@ func (d *dataset) checkRecords(s *session, name string) (arrivedMs []int64) {
 // checkKeys checks that the dataset's access keys have their secrets, policies and states.
 func (d *dataset) checkKeys(s *session) {
 	s.t.Helper()
+	if d.RoleSession.ID != "" {
+		d.checkRoleSession(s)
+	}
 	for _, c := range []struct {
 		key          client.NewKey
 		stream, want string

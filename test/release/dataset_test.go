@@ -16,7 +16,7 @@ import (
 )
 
 // dataset is one of each kind of thing that a cluster stores, together with what the cluster
-// acknowledged while storing it. The stored fixture holds one as JSON.
+// acknowledged while storing it. Each stored fixture holds one as JSON.
 type dataset struct {
 	Name string // the prefix of its resources' names
 
@@ -31,10 +31,16 @@ type dataset struct {
 
 	Checkpoints map[string]client.ShardCheckpoint // by shard
 
+	Format     uint32   // the format version whose services the dataset has
 	Round      int      // the last round of the services, or 0 if the dataset has none
 	InFlight   []string // receipt handles of the queue
 	Mapping    string   // the UUID of the event source mapping
 	CrawlerKey string   // the access key with which the crawler runs
+
+	MetricMinute     int64 // to which all rounds add their samples, in seconds since 1970
+	RoleSession      client.NewKey
+	KMSKey, Pipeline string // IDs
+	MirroredMs       int64  // the arrival time of the mirrored records
 }
 
 type record struct {
@@ -73,6 +79,7 @@ func (d *dataset) populate(s *session, r release) {
 	s.t.Helper()
 	d.populateStreams(s)
 	if r.hasServices() {
+		d.Format = r.format
 		d.writeRound(s)
 	}
 }

@@ -5,77 +5,81 @@ package release
 import (
 	"archive/zip"
 	"bytes"
-	"context"
-	"crypto/rand"
 	"encoding/json"
 	"flag"
-	"log/slog"
-	"net"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"sync"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/runnel-io/runnel/auth"
-	"github.com/runnel-io/runnel/backup"
-	"github.com/runnel-io/runnel/backup/location"
-	restoring "github.com/runnel-io/runnel/backup/restore"
-	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/client"
-	"github.com/runnel-io/runnel/internal/testkit/testenv"
-	"github.com/runnel-io/runnel/keyring"
-	server "github.com/runnel-io/runnel/node"
-	"github.com/runnel-io/runnel/objectstore"
-	"github.com/runnel-io/runnel/service/deliverysvc"
 )
 
-// fixturePath names an archive of what the first release has written:
+// fixturePath names an archive of what the release has written:
 //
 //	data/          a data directory after a crash, with records in tables and in the log
 //	backup/        a backup of the same state
-//	buckets/       what has been delivered
+//	buckets/       what has been delivered or uploaded
+//	tier/          tiered storage, if the release has it
 //	keyring.json   the key ring
 //	expected.json  a fixture, which says what the above hold
 //
 // Its keys were generated for it and protect nothing else.
-const fixturePath = "testdata/00351e0.zip"
+func (r release) fixturePath() string { return filepath.Join("testdata", r.String()+".zip") }
 
 type fixture struct {
 	Written    time.Time
 	Data       *dataset
 	Seen, Keys document
+
+	// The first release's fixture lacks these.
+	Admin   client.NewKey
+	Objects map[string]objectMetadata // by path below buckets/
 }
 
-var writeFixture = flag.Bool("write-fixture", false, "let TestWriteFixture replace "+fixturePath)
+var writeFixture = flag.String("write-fixture", "", "let TestWriteFixture replace the fixture of the release with this short `commit`")
 
-// TestWriteFixture builds the first release and generates the fixture with it. Never run it to make
-// TestFirstReleaseFixture pass: that test's failures mean that users' data is affected.
+// TestWriteFixture builds a release and generates its fixture with it. Never run it to make a test of a
+// fixture pass: such a failure means that users' data is affected.
 //
-//	go test -tags grpcnotrace,release ./test/release -run TestWriteFixture -write-fixture
+//	go test -tags grpcnotrace,release ./test/release -run TestWriteFixture -write-fixture 7b90a02
 func TestWriteFixture(t *testing.T) {
-	if !*writeFixture {
+	lastRelease.skipIfShort(t)
+	if *writeFixture == "" {
 		t.Skip("needs -write-fixture")
 	}
-	released := firstRelease.program(t)
-	n := newNode(t, newSite(t, firstRelease), "dev")
-	n.start(released)
-	admin := n.createAdminKey()
-	f := fixture{Data: newDataset("first")}
-	f.Data.populate(n.connect(admin), firstRelease)
-	f.Data.createWideStreams(n.connect(admin))
+	i := slices.IndexFunc(allReleases, func(r release) bool { return r.String() == *writeFixture })
+	if i < 0 {
+		t.Fatalf("-write-fixture must be one of %v", allReleases)
+	}
+	r := allReleases[i]
+	data, s := populateStandalone(t, r)
+	f, n := fixture{Data: data, Admin: s.key}, s.node
+	data.createWideStreams(s)
 	n.Stop()
-	n.start(released)
-	s := n.connect(admin)
-	f.Data.put(s, f.Data.orders(), false)
-	f.Seen, f.Keys = f.Data.observe(s), listKeys(s)
-	backup := n.backUp()
+	n.Start()
+	s = n.connect(f.Admin)
+	data.put(s, data.orders(), false)
+	folders := map[string]string{"data": n.Dir, "buckets": n.site.buckets, ".": filepath.Dir(n.site.keyring)}
+	if r.hasServices() {
+		data.writeRound(s) // so that the log has commands of every service
+		folders["tier"] = n.site.tier
+	}
+	f.Seen, f.Keys = data.observe(s), listKeys(s)
+	folders["backup"] = n.backUp()
 	n.Kill()
-	f.Written = time.Now()
+	check(t, os.RemoveAll(filepath.Join(n.Dir, "function-cache"))) // It has paths of this machine.
+	f.Written, f.Objects = time.Now(), readObjectMetadata(t, n.site.buckets)
 
 	dir := t.TempDir()
-	for name, from := range map[string]string{"data": n.Dir, "backup": backup, "buckets": n.site.buckets, ".": filepath.Dir(n.site.keyring)} {
+	for name, from := range folders {
 		check(t, os.CopyFS(filepath.Join(dir, name), os.DirFS(from)))
 	}
 	expected, err := json.Marshal(f)
@@ -85,7 +89,7 @@ func TestWriteFixture(t *testing.T) {
 	archive := zip.NewWriter(&zipped)
 	check(t, archive.AddFS(os.DirFS(dir)))
 	check(t, archive.Close())
-	writeFile(t, fixturePath, zipped.String())
+	writeFile(t, r.fixturePath(), zipped.String())
 }
 
 // TestFirstReleaseFixture opens the first release's data without building that release.
@@ -95,7 +99,7 @@ func TestFirstReleaseFixture(t *testing.T) {
 
 	t.Run("data directory", func(t *testing.T) {
 		t.Parallel()
-		f, dir, n := openFixture(t)
+		f, dir, n := openFixture(t, firstRelease)
 		n.Dir = filepath.Join(dir, "data")
 		checkHasPacks(t, n.Dir)
 		s, stop := n.serveInProcess(auth.Form)
@@ -123,14 +127,8 @@ func TestFirstReleaseFixture(t *testing.T) {
 
 	t.Run("backup", func(t *testing.T) {
 		t.Parallel()
-		f, dir, n := openFixture(t)
-		current.MustRun(t, "backup", "verify", filepath.Join(dir, "backup"))
-		from, err := location.Open(t.Context(), filepath.Join(dir, "backup"))
-		check(t, err)
-		manifest, err := backup.Load(t.Context(), from, "")
-		check(t, err)
-		_, err = restoring.Run(t.Context(), restoring.Config{From: from, Manifest: manifest, Dir: n.Dir, Random: rand.Reader, Now: n.now})
-		check(t, err)
+		f, dir, n := openFixture(t, firstRelease)
+		n.restoreInProcess(filepath.Join(dir, "backup"))
 		s, stop := n.serveInProcess(auth.Form)
 		diffDocuments(f.Seen, f.Data.observe(s)).wantNone(t)
 		f.Data.shortenBuffers(s)
@@ -142,11 +140,66 @@ func TestFirstReleaseFixture(t *testing.T) {
 	})
 }
 
-// openFixture extracts the fixture to dir. It returns a node at the fixture's site, with an empty
+// TestFixtures opens the data of each later release without building it, and continues its unfinished work.
+func TestFixtures(t *testing.T) {
+	t.Parallel()
+	for _, r := range allReleases {
+		if r != firstRelease {
+			t.Run(r.String()+"/data directory", func(t *testing.T) { testStoredDirectory(t, r) })
+			t.Run(r.String()+"/backup", func(t *testing.T) { testStoredBackup(t, r) })
+		}
+	}
+}
+
+func testStoredDirectory(t *testing.T, r release) {
+	t.Parallel()
+	f, dir, n := openFixture(t, r)
+	n.Dir = filepath.Join(dir, "data")
+	_, stop := n.serveInProcess(auth.Strict)
+	s := n.connect(f.Admin)
+	f.Data.checkOnlyInTier(s)
+	diffDocuments(f.Seen, f.Data.observe(s)).wantNone(t)
+	diffDocuments(f.Keys, listKeys(s)).wantNone(t)
+	f.Data.checkKeys(s)
+	f.Data.resume(s)
+	f.Data.shortenBuffers(s)
+	stop()
+
+	_, stop = n.serveInProcess(auth.Strict)
+	s = n.connect(f.Admin)
+	f.Data.waitAllDelivered(s)
+	if r.format < metadata.ProgramVersion {
+		check(t, s.Finalize(s.ctx, metadata.ProgramVersion))
+		f.Data.resume(s)
+	}
+	f.Data.putWide(s)
+	f.Data.observe(s)
+	stop()
+	n.MustRun(t, "inspect", n.Dir)
+}
+
+func testStoredBackup(t *testing.T, r release) {
+	t.Parallel()
+	f, dir, n := openFixture(t, r)
+	n.site.tier = t.TempDir()
+	n.restoreInProcess(filepath.Join(dir, "backup"))
+	_, stop := n.serveInProcess(auth.Strict)
+	s := n.connect(n.createAdminKey())
+	diffDocuments(f.Seen.inBackups(), f.Data.observe(s)).wantNone(t)
+	f.Data.shortenBuffers(s)
+	n.CLI().MustRun(t, "cluster", "resume")
+	f.Data.resume(s)
+	f.Data.waitAllDelivered(s)
+	f.Data.observe(s)
+	stop()
+	n.MustRun(t, "inspect", n.Dir)
+}
+
+// openFixture extracts a release's fixture to dir. It returns a node at the fixture's site, with an empty
 // data directory and a clock that continues a minute after the fixture was written.
-func openFixture(t *testing.T) (f fixture, dir string, n *node) {
+func openFixture(t *testing.T, r release) (f fixture, dir string, n *node) {
 	t.Helper()
-	archive, err := zip.OpenReader(fixturePath)
+	archive, err := zip.OpenReader(r.fixturePath())
 	check(t, err)
 	defer archive.Close()
 	dir = t.TempDir()
@@ -158,42 +211,45 @@ func openFixture(t *testing.T) (f fixture, dir string, n *node) {
 	decoder.DisallowUnknownFields()
 	check(t, decoder.Decode(&f))
 
-	n = newNode(t, site{keyring: filepath.Join(dir, "keyring.json"), buckets: filepath.Join(dir, "buckets")}, "dev")
+	at := site{keyring: filepath.Join(dir, "keyring.json"), buckets: filepath.Join(dir, "buckets")}
+	if r.hasServices() {
+		at.tier = filepath.Join(dir, "tier")
+	}
+	writeObjectMetadata(t, at.buckets, f.Objects)
+	n = newNode(t, at, "dev")
 	check(t, os.Chmod(n.site.keyring, 0o600))
 	n.Program, n.clockOffset = currentProgram(t), time.Until(f.Written.Add(time.Minute))
 	return f, dir, n
 }
 
-// serveInProcess runs the working tree's code on the node, with the node's clock. By the machine's
-// clock the fixture's records and keys have expired, and the binary has no setting for the time.
-// The session's gRPC calls are unsigned, because the Go client signs with the machine's clock.
-func (n *node) serveInProcess(mode auth.Mode) (s *session, stop func()) {
-	n.t.Helper()
-	listen := func(address string) net.Listener {
-		l, err := net.Listen("tcp", address)
-		check(n.t, err)
-		return l
-	}
-	logger := slog.New(slog.NewTextHandler(n.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	keys, err := keyring.Open(n.site.keyring, logger)
-	check(n.t, err)
-	buckets, err := objectstore.Open(n.t.Context(), objectstore.Config{Location: n.site.buckets})
-	check(n.t, err)
-	running, err := server.Start(n.t.Context(), server.Config{
-		DataDir: n.Dir, HTTP: listen(n.HTTP), GRPC: listen(n.GRPC), Auth: mode, Keys: keys, Logger: logger,
-		Broker: broker.Config{Now: n.now}, Delivery: deliverysvc.Config{Buckets: buckets.Bucket},
-	})
-	check(n.t, err)
-	stop = sync.OnceFunc(func() {
-		if err := running.Close(context.Background()); err != nil {
-			n.t.Errorf("stop the node: %v", err)
+// objectMetadata is the part of an uploaded object that a zip file drops. The attribute is valid only
+// with the exact modification time.
+type objectMetadata struct {
+	Attribute string
+	Modified  time.Time
+}
+
+const objectAttribute = "user.runnel.s3"
+
+func readObjectMetadata(t *testing.T, buckets string) map[string]objectMetadata {
+	t.Helper()
+	objects, value := map[string]objectMetadata{}, make([]byte, 4<<10)
+	check(t, filepath.Walk(buckets, func(path string, info fs.FileInfo, err error) error {
+		if size, absent := unix.Getxattr(path, objectAttribute, value); err == nil && absent == nil {
+			objects[strings.TrimPrefix(path, buckets)] = objectMetadata{string(value[:size]), info.ModTime()}
 		}
-	})
-	n.t.Cleanup(stop)
-	ctx, cancel := context.WithTimeout(n.t.Context(), testenv.WaitTimeout)
-	defer cancel()
-	check(n.t, running.Ready(ctx))
-	s = n.connect(client.NewKey{})
-	s.key = anyKey
-	return s, stop
+		return err
+	}))
+	return objects
+}
+
+func writeObjectMetadata(t *testing.T, buckets string, objects map[string]objectMetadata) {
+	t.Helper()
+	for name, object := range objects {
+		path := filepath.Join(buckets, name)
+		if err := unix.Setxattr(path, objectAttribute, []byte(object.Attribute), 0); err != nil {
+			t.Fatalf("restore the metadata of %s: %v; set TMPDIR to a file system that has extended attributes", path, err)
+		}
+		check(t, os.Chtimes(path, object.Modified, object.Modified))
+	}
 }

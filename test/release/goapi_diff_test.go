@@ -26,22 +26,27 @@ func loadAPI(t *testing.T, root string) goAPI {
 	out, err := runGo(root, "list", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...")
 	check(t, err)
 	paths := slices.DeleteFunc(strings.Fields(string(out)), isInternal)
-	out, err = runGo(root, "list", append([]string{"-export", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...)
+	exports, api := exportData(t, root, paths), goAPI{}
+	for _, path := range paths {
+		api[path], err = exports.Import(path)
+		check(t, err)
+	}
+	return api
+}
+
+// exportData compiles packages in the module at root, and returns an importer for them.
+func exportData(t *testing.T, root string, paths []string) types.Importer {
+	t.Helper()
+	out, err := runGo(root, "list", append([]string{"-export", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...)
 	check(t, err)
 	files := map[string]string{}
 	for line := range strings.Lines(string(out)) {
 		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
 		files[path] = file
 	}
-	exports := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
+	return importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
 		return os.Open(files[path])
 	})
-	api := goAPI{}
-	for _, path := range paths {
-		api[path], err = exports.Import(path)
-		check(t, err)
-	}
-	return api
 }
 
 func isInternal(path string) bool { return strings.Contains(path+"/", "/internal/") }

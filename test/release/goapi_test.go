@@ -14,7 +14,7 @@ import (
 func TestGoAPI(t *testing.T) {
 	for _, r := range checkedReleases() {
 		t.Run(r.String(), func(t *testing.T) {
-			released := loadAPI(t, r.source(t))
+			released := r.api(t)
 			if released[modulePath+"/client"] == nil {
 				t.Fatalf("package client is not among the %d packages of the release", len(released))
 			}
@@ -23,11 +23,30 @@ func TestGoAPI(t *testing.T) {
 	}
 }
 
+// api returns the release's Go API. It uses and checks the stored list as listOf does.
+func (r release) api(t *testing.T) goAPI {
+	t.Helper()
+	const name = "api.txt"
+	if testing.Short() {
+		return parseAPI(t, string(readList(t, name)), root)
+	}
+	actual := loadAPI(t, r.source(t))
+	if r == lastRelease {
+		if *writeLists {
+			writeFile(t, listPath(name), formatAPI(actual))
+		}
+		stored := parseAPI(t, string(readList(t, name)), r.source(t))
+		wantFaithfulList(t, name, diffAPI(actual, stored), diffAPI(stored, actual))
+	}
+	return actual
+}
+
 // TestGoAPIFindsPlantedBreaks compiles an old and a new module with one package
-// for each case, and compares them as TestGoAPI does.
+// for each case, and compares them as TestGoAPI does, both directly and through a list.
 func TestGoAPIFindsPlantedBreaks(t *testing.T) {
 	t.Parallel()
 	const moved = "type T = inner.U; "
+	const constants = `const A, B, C, D, E = 1.0 / 3, 2.0, 'x', "\n", 1 << 70; const F float32 = 0.1`
 	cases := []struct {
 		name     string
 		old, new string
@@ -43,6 +62,8 @@ func TestGoAPIFindsPlantedBreaks(t *testing.T) {
 		{name: "generic type moved", old: "type T[X any] struct{ A X }; var V T[int]", new: "type T[X any] = inner.U[X]; var V T[int]", inner: "type U[X any] struct{ A X }"},
 		{name: "constant moved", old: "type T int; const C T = 1", new: moved + "const C = inner.C", inner: "type U int; const C U = 1"},
 		{name: "method promoted", old: "type T struct{}; func (*T) M() {}", new: "type T struct{ *t }; type t struct{}; func (*t) M() {}"},
+		{name: "constants of every kind", old: constants, new: constants},
+		{name: "never comparable", old: "type T struct{ a func() }", new: "type T struct{ B []int }"},
 		{name: "sealed interface grows", old: "type I interface{ m() }", new: "type I interface{ m(); N() }"},
 
 		{name: "package removed", old: "func F() {}", want: "package removed"},
@@ -87,7 +108,11 @@ func TestGoAPIFindsPlantedBreaks(t *testing.T) {
 			writeFile(t, filepath.Join(newRoot, dir(i), "p.go"), "package p; "+c.new)
 		}
 	}
-	found := diffAPI(loadAPI(t, oldRoot), loadAPI(t, newRoot))
+	old, new := loadAPI(t, oldRoot), loadAPI(t, newRoot)
+	found := diffAPI(old, new)
+	if listed := diffAPI(parseAPI(t, formatAPI(old), newRoot), new); listed.String() != found.String() {
+		t.Errorf("the list yields\n%s\nbut the compiled module yields\n%s", listed, found)
+	}
 	for i, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			slices.DeleteFunc(slices.Clone(found), func(b string) bool { return !strings.Contains(b, dir(i)) }).want(t, c.want)

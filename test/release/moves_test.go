@@ -17,8 +17,8 @@ import (
 
 const flowStream = "flow"
 
-// TestReleasedStreamsMove upgrades a released cluster and adds a node. No shard may move before finalize.
-// Afterwards all must be able to, while the release's client, and the work that the release left open, continue.
+// TestReleasedStreamsMove upgrades a released cluster and adds a node. No shard may move before format version 6.
+// After finalize all must be able to, while the release's client, and the work that the release left open, continue.
 func TestReleasedStreamsMove(t *testing.T) { forEachRelease(t, testReleasedStreamsMove) }
 
 func testReleasedStreamsMove(t *testing.T, r release) {
@@ -30,6 +30,9 @@ func testReleasedStreamsMove(t *testing.T, r release) {
 	data.populate(s, r)
 	s.settled(flowStream, s.CreateStream(s.ctx, flowStream, client.StreamSpec{Shards: 24}))
 	released.start(c)
+	if r.movesShards() { // The current binary then inherits shards that have a history.
+		workload.MoveShards(t, c.nodes[0].connect(client.NewKey{}).Client, s.Client, 1, data.orders(), data.consumed())
+	}
 	released.stop()
 
 	for _, n := range c.nodes {
@@ -38,7 +41,9 @@ func testReleasedStreamsMove(t *testing.T, r release) {
 	}
 	released.start(c)
 	nodes := processes.Cluster(lists.Map(c.nodes, func(n *node) *processes.Node { return n.Node })).Grow(1, site.flags(t)...)
-	checkNothingMoves(c, nodes)
+	if !r.movesShards() {
+		checkNothingMoves(c, nodes)
+	}
 	released.waitForProgress()
 
 	cli := nodes.CLI()

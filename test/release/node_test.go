@@ -26,12 +26,19 @@ type site struct {
 // newSite creates a key ring with the released binary. Its key has been rotated.
 func newSite(t testing.TB, r release) site {
 	t.Helper()
+	return newSiteWith(t, r, r.program(t))
+}
+
+// newSiteWith creates a site for the features of a release with any binary.
+func newSiteWith(t testing.TB, r release, p processes.Program) site {
+	t.Helper()
 	s := site{keyring: filepath.Join(t.TempDir(), "keyring.json"), buckets: t.TempDir()}
 	if r.hasServices() {
 		s.tier = t.TempDir()
 	}
-	r.program(t).MustRun(t, "keyring", "create", "--keyring", s.keyring, "--alias", "records")
-	r.program(t).MustRun(t, "keyring", "rotate", "alias/records", "--keyring", s.keyring)
+	p.MustRun(t, "keyring", "create", "--keyring", s.keyring, "--alias", "records")
+	p.MustRun(t, "keyring", "create", "--keyring", s.keyring, "--alias", "aws/kinesis") // KMS keys stand for this one
+	p.MustRun(t, "keyring", "rotate", "alias/records", "--keyring", s.keyring)
 	return s
 }
 
@@ -81,6 +88,9 @@ func (s site) flags(t testing.TB) []string {
 	}
 	self, err := os.Executable()
 	check(t, err)
+	secrets := t.TempDir()
+	writeFile(t, filepath.Join(secrets, mirrorSecret), `{"access_key_id": "test", "secret_access_key": "test"}`)
+	flags = append(flags, "--delivery-secrets", secrets, "--delivery-local") // for the sources of mirrors
 	return append(flags, "--tier-to", s.tier, "--function-uploads", "--function-runtime", functionRuntime+"="+self+" "+runtimeArgument)
 }
 
@@ -91,7 +101,7 @@ type node struct {
 	site site
 	// members are the nodes of its cluster, or nil if it is alone.
 	members []*node
-	// clockOffset is the node's time minus the machine's. It is zero except for the stored fixture.
+	// clockOffset is the node's time minus the machine's. It is zero except for the stored fixtures.
 	clockOffset time.Duration
 }
 

@@ -41,9 +41,18 @@ func (r release) source(t testing.TB) string {
 	return r.cached(t, "source", func(path string) error { return extract(root, r.commit, path) })
 }
 
-// program returns the release's binary.
+// skipIfShort skips a test that needs the release's build, which takes minutes to compile.
+func (r release) skipIfShort(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skipf("slow: needs a build of release %s", r)
+	}
+}
+
+// program returns the release's binary. With -short, it skips the test.
 func (r release) program(t testing.TB) processes.Program {
 	t.Helper()
+	r.skipIfShort(t)
 	source := r.source(t)
 	return processes.Program{Binary: r.cached(t, "runnel", func(path string) error { return build(source, path) })}
 }
@@ -57,6 +66,7 @@ func (r release) reader(t testing.TB) processes.Program {
 // clientProgram returns the command in a subdirectory, built with the release's client.
 func (r release) clientProgram(t testing.TB, name string) processes.Program {
 	t.Helper()
+	r.skipIfShort(t)
 	file, err := filepath.Abs(filepath.Join(name, "main.go"))
 	check(t, err)
 	text, err := os.ReadFile(file)

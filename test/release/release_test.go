@@ -20,11 +20,14 @@ type release struct {
 }
 
 var (
-	firstRelease = release{"00351e0e5df2d809e49df0ae0f30f1a2f9b55a54", 3}
-	lastRelease  = release{"f15e0d6d7c037c67192934082bdbc3a193f77b25", 5}
+	firstRelease  = release{"00351e0e5df2d809e49df0ae0f30f1a2f9b55a54", 3}
+	secondRelease = release{"f15e0d6d7c037c67192934082bdbc3a193f77b25", 5}
+	thirdRelease  = release{"7b90a02b0223dd0ae16e4ce4d6a5d225988e8723", 6}
+
+	lastRelease = thirdRelease
 
 	// allReleases is ordered from the newest to the oldest.
-	allReleases = []release{lastRelease, firstRelease}
+	allReleases = []release{thirdRelease, secondRelease, firstRelease}
 )
 
 func (r release) String() string { return r.commit[:7] }
@@ -33,13 +36,32 @@ func (r release) String() string { return r.commit[:7] }
 // state in the key-value store.
 func (r release) hasServices() bool { return r.format >= 5 }
 
-// checkedReleases returns the last release, or all of them if RUNNEL_FULL is set.
-func checkedReleases() []release { return testenv.Size([]release{lastRelease}, allReleases) }
+// compresses reports whether the release stores compressed blocks.
+func (r release) compresses() bool { return r.format >= 6 }
+
+// movesShards reports whether the release can move a shard to another Raft group.
+func (r release) movesShards() bool { return r.format >= 6 }
+
+// checkedReleases returns the last release, or all of them if RUNNEL_FULL is set and -short is not.
+func checkedReleases() []release {
+	if testing.Short() {
+		return []release{lastRelease}
+	}
+	return testenv.Size([]release{lastRelease}, allReleases)
+}
 
 // forEachRelease runs a parallel subtest for each of checkedReleases, named after its commit.
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {
+	forEachReleaseSince(t, firstRelease, test)
+}
+
+// forEachReleaseSince is forEachRelease without the releases before oldest.
+func forEachReleaseSince(t *testing.T, oldest release, test func(*testing.T, release)) {
 	t.Parallel()
 	for _, r := range checkedReleases() {
+		if slices.Index(allReleases, r) > slices.Index(allReleases, oldest) {
+			continue
+		}
 		t.Run(r.String(), func(t *testing.T) {
 			t.Parallel()
 			test(t, r)

@@ -45,9 +45,14 @@ func TestReleasedDataIsRepaired(t *testing.T) {
 	})
 }
 
-// The peers of the first upgraded node cannot send it a copy, so one of them must serve the read.
+// Peers of the second release cannot send the first upgraded node a copy, so one of them must serve the
+// read. Later releases send the copy.
 func TestDamageDuringAnUpgradeStopsNoReader(t *testing.T) {
-	nodes := processes.StartCluster(t, lastRelease.program(t), 3)
+	forEachReleaseSince(t, secondRelease, testDamageDuringAnUpgradeStopsNoReader)
+}
+
+func testDamageDuringAnUpgradeStopsNoReader(t *testing.T, r release) {
+	nodes := processes.StartCluster(t, r.program(t), 3)
 	m := workload.Marked{Stream: "old", Records: 40, RecordBytes: 20 << 10}
 	m.Fill(t, workload.Connect(t, nodes.Endpoint()), 1)
 	upgraded := nodes[0]

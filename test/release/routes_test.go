@@ -3,8 +3,11 @@
 package release
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io/fs"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -23,40 +26,44 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
-// TestRoutes calls every operation, route and gRPC method of the last release, on a cluster's node
+// TestRoutes calls every operation, route and gRPC method of a release, on a cluster's node
 // and on a standalone one. The current binary must serve whatever the release serves. The calls are
 // empty or name nothing that exists, so most get an error from the operation itself.
 func TestRoutes(t *testing.T) {
-	t.Parallel()
-	source := lastRelease.source(t)
-	requests, methods := awsRequests(t, source), grpcMethods(t, source)
+	forEachReleaseSince(t, secondRelease, testRoutes)
+}
+
+func testRoutes(t *testing.T, r release) {
+	source := r.source(t)
+	requests, methods := awsRequests(t, r), grpcMethods(t, source)
 	if len(requests) < 350 || len(methods) < 100 {
 		t.Fatalf("found only %d AWS requests and %d gRPC methods in the release's source", len(requests), len(methods))
 	}
 	t.Logf("%d AWS requests and %d gRPC methods", len(requests), len(methods))
 	for _, args := range [][]string{{"server", "--bootstrap-expect", "1"}, {"dev"}} {
 		t.Run(args[0], func(t *testing.T) {
-			var served []document
-			for _, p := range []processes.Program{lastRelease.program(t), currentProgram(t)} {
+			probe := func(p processes.Program) document {
 				n := newNode(t, site{}, append(args, "--function-uploads")...)
 				n.start(p)
-				served = append(served, n.probe(requests, methods))
+				served := n.probe(requests, methods)
 				if unknown := n.probe(unknownRequests, []string{"/runnel.v1.StreamService/Unknown"}); len(unknown) > 0 {
 					t.Errorf("the probe takes unknown operations for served ones: %v", unknown)
 				}
 				n.Stop()
+				return served
 			}
-			for _, r := range requests {
-				if served[0][r.name] == nil {
-					t.Errorf("the release does not serve %s", r.name)
+			released := listOf(t, r, "routes-"+args[0]+".json", func() document { return probe(r.program(t)) })
+			for _, request := range requests {
+				if released[request.name] == nil {
+					t.Errorf("the release does not serve %s", request.name)
 				}
 			}
 			for _, method := range methods {
-				if served[0][method] == nil && args[0] == "server" {
+				if released[method] == nil && args[0] == "server" {
 					t.Errorf("the release does not serve %s", method)
 				}
 			}
-			diffDocuments(served[0], served[1]).wantNone(t)
+			diffDocuments(released, probe(currentProgram(t))).wantNone(t)
 		})
 	}
 }
@@ -101,6 +108,7 @@ var unknownRequests = []request{
 	queryRequest("unknown", "2011-06-15", "Unknown"),
 	cborRequest("monitoring", jsonAPIs["monitoring"].target, "Unknown"),
 	restRequest("lambda", "Unknown", "GET /2015-03-31/unknown"),
+	restRequest("kinesisvideo", "Unknown", "POST /unknown"),
 	restRequest("athena", "Unknown", "DELETE /workgroups"),
 	restRequest("s3", "Unknown", "GET /{Bucket}?unknown"),
 	restRequest("s3", "Unknown", "PUT /{Bucket}/{Key+}?unknown"),
@@ -121,8 +129,8 @@ var references = map[string]string{
 	"functions/api.md": "lambda", "glue-api.md": "glue", "kinesis-api.md": "kinesis", "queues-api.md": "kinesis",
 }
 
-// awsRequests returns a request for each operation of a source tree, in each of its protocols.
-func awsRequests(t *testing.T, source string) []request {
+// awsRequests returns a request for each operation of a release, in each of its protocols.
+func awsRequests(t *testing.T, of release) []request {
 	t.Helper()
 	console := http.Header{"X-Runnel-Console": {"1"}, "Content-Type": {"application/grpc-web+proto"}}
 	consoleAWS := jsonHeader("Kinesis_20131202.ListStreams", "1.1")
@@ -135,7 +143,12 @@ func awsRequests(t *testing.T, source string) []request {
 		{"console gRPC-Web", "runnel", "POST /_console/api/runnel.v1.StreamService/ListStreams", console, "\x00\x00\x00\x00\x00"},
 		{"console AWS", "runnel", "POST /_console/aws/ListStreams", consoleAWS, "{}"},
 	}
-	for file, service := range references {
+	source, pages := of.source(t), maps.Clone(references)
+	if of.format >= thirdRelease.format {
+		pages["glue-jobs-api.md"] = "glue"
+		requests = append(requests, requestsWithoutReference(t, source)...)
+	}
+	for file, service := range pages {
 		content, err := os.ReadFile(filepath.Join(source, "docs", file))
 		check(t, err)
 		text := string(content)
@@ -170,22 +183,74 @@ func awsRequests(t *testing.T, source string) []request {
 	return requests
 }
 
-var protoDeclaration = regexp.MustCompile(`(?m)^\s*(service|rpc) (\w+)`)
+var shapegenLine = regexp.MustCompile(`(?m)^//go:generate .*/shapegen (\S+) (.*)`)
+
+// requestsWithoutReference covers the APIs that have no generated reference. Most of their operations are
+// named in the go:generate lines that produce their input shapes.
+func requestsWithoutReference(t *testing.T, source string) []request {
+	t.Helper()
+	operations := map[string]string{
+		"ecr":          "DescribeRepositories",
+		"kinesisvideo": "PutMedia GetMedia GetMediaForFragmentList ListFragments GetHLSStreamingSessionURL GetClip",
+	}
+	check(t, filepath.WalkDir(source, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".go" {
+			return err
+		}
+		text, err := os.ReadFile(path)
+		if bytes.Contains(text, []byte("/shapegen ")) { // The pattern alone is slow on a whole tree.
+			for _, m := range shapegenLine.FindAllStringSubmatch(string(text), -1) {
+				operations[m[1]] += " " + m[2]
+			}
+		}
+		return err
+	}))
+	requests := []request{
+		restRequest("runnel", "GetMirrorPorts", "GET /_mirror"),
+		restRequest("runnel", "GetHLSFile", "GET /_video/hls/{token}/{file}"),
+		restRequest("runnel", "PreflightHLSFile", "OPTIONS /_video/hls/{token}/{file}"),
+	}
+	for _, service := range []string{"cloudformation", "datapipeline", "ecr", "iam", "kinesisvideo", "kms", "logs", "ssm", "sts"} {
+		if operations[service] == "" {
+			t.Fatalf("found no operation of %s in the release's source", service)
+		}
+		for name := range strings.FieldsSeq(operations[service]) {
+			switch {
+			case queryVersions[service] != "":
+				requests = append(requests, queryRequest(service, queryVersions[service], name))
+			case service != "kinesisvideo":
+				requests = append(requests, jsonRequest(service, jsonAPIs[service].target+"."+name))
+			case strings.HasSuffix(name, "Resource"): // AWS capitalizes only these paths.
+				requests = append(requests, restRequest(service, name, "POST /"+name))
+			default:
+				requests = append(requests, restRequest(service, name, "POST /"+strings.ToLower(name[:1])+name[1:]))
+			}
+		}
+	}
+	return requests
+}
+
+var protoDeclaration = regexp.MustCompile(`(?m)^\s*(package|service|rpc) ([\w.]+)`)
 
 // grpcMethods returns the full name of each public gRPC method of a source tree.
 func grpcMethods(t *testing.T, source string) (methods []string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(source, "proto", "runnel", "v1", "*.proto"))
 	check(t, err)
-	for _, file := range files {
+	mirrors, err := filepath.Glob(filepath.Join(source, "proto", "mirror", "v1", "*.proto"))
+	check(t, err)
+	for _, file := range append(files, mirrors...) {
 		text, err := os.ReadFile(file)
 		check(t, err)
-		var service string
+		var pkg, service string
 		for _, m := range protoDeclaration.FindAllStringSubmatch(string(text), -1) {
-			if m[1] == "service" {
+			switch m[1] {
+			case "package":
+				pkg = m[2]
+			case "service":
 				service = m[2]
-			} else {
-				methods = append(methods, "/runnel.v1."+service+"/"+m[2])
+			default:
+				methods = append(methods, "/"+pkg+"."+service+"/"+m[2])
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,8 +14,8 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/processes"
 )
 
-// step is a command line, and the exit code that the release gives it. LINES, COLUMNS, CODE and BACKUP
-// stand for paths, NOWHERE for an address without a listener, and "_" for a space within an argument.
+// step is a command line, and the exit code that the release gives it. LINES, COLUMNS, CODE, TEMPLATE and
+// BACKUP stand for paths, NOWHERE for an address without a listener, and "_" for a space within an argument.
 type step struct {
 	code int
 	line string
@@ -72,7 +73,7 @@ var servicesScript = []step{
 	{0, "table scan shop-table --index global --limit 1 --output json"},
 
 	{0, "bucket list --output json"},
-	{0, "bucket ls shop-lake --recursive --output json"},
+	{0, "bucket ls shop-lake/events/ --recursive --output json"},
 	{0, "bucket stat shop-lake/events/round=1/part.json --output json"},
 	{0, "bucket cat shop-lake/events/round=1/part.json"},
 	{9, "bucket cat shop-lake/missing"},
@@ -113,22 +114,58 @@ var servicesScript = []step{
 	{0, "delivery assign-bucket other 222222222222"},
 }
 
+// thirdScript continues servicesScript with the commands that came with the third release.
+var thirdScript = []step{
+	{0, "stream create packed --shards 1 --compression small --output json"},
+	{0, "stream update packed --compression none --output json"},
+	{0, "cap stream packed --size 1GiB --when-full expire --output json"},
+	{0, "cap account 222222222222 --regions us-east-1 --output json"},
+	{0, "cap list --output json"},
+	{2, "cap stream packed --size much"},
+	{0, "backup BACKUP"},
+	{0, "stream restore packed BACKUP --as unpacked --output json"},
+	{0, "cluster verify --output json"},
+	{0, "cluster resume --dry-run --output json"},
+
+	{0, "mirror list --output json"},
+	{0, "mirror status shop-mirror --output json"},
+	{9, "mirror status missing"},
+	{0, "mirror accept-gaps shop-mirror"},
+	{0, "mirror promote shop-mirror --force --yes --output json"},
+	{0, "mirror delete shop-mirror"},
+
+	{0, "job list --output json"},
+	{0, "job list shop-job --output json"},
+	{0, "job run CODE/app.py --role shop-role"},
+	{0, "job logs app"},
+	{9, "job logs missing"},
+
+	{0, "video create gate --retention 48h"},
+	{10, "video create gate"},
+	{0, "video list --output json"},
+	{0, "video list shop-video --output json"},
+	{0, "video delete gate"},
+
+	{0, "env --syntax json"},
+	{0, "stack check TEMPLATE --output json"},
+}
+
 // TestScript runs the script with the released CLI and server, and again after
 // upgrading the server, the CLI or both. The exit codes must stay the same, and
 // the JSON output must keep its members and their types.
 func TestScript(t *testing.T) { forEachRelease(t, testScript) }
 
 func testScript(t *testing.T, r release) {
-	released, current := r.program(t), currentProgram(t)
-	want := runScripts(t, r, released, released)
-	for name, programs := range map[string][2]processes.Program{
+	want := listOf(t, r, "output.json", func() document { return runScripts(t, r, r.program(t), r.program(t)) })
+	released, current := r.program, currentProgram
+	for name, programs := range map[string][2]func(testing.TB) processes.Program{
 		"released CLI and current server": {released, current},
 		"current CLI and released server": {current, released},
 		"current CLI and current server":  {current, current},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			diffDocuments(want, runScripts(t, r, programs[0], programs[1])).wantNone(t)
+			diffDocuments(want, runScripts(t, r, programs[0](t), programs[1](t))).wantNone(t)
 		})
 	}
 }
@@ -142,13 +179,18 @@ func runScripts(t *testing.T, r release, cli, server processes.Program) document
 	runScript(t, cli.With("RUNNEL_ENDPOINT="+n.GRPC), script, output)
 	n.Stop()
 	if r.hasServices() {
-		n := newNode(t, newSite(t, r), "dev")
+		n := newNode(t, newSiteWith(t, r, server), "dev")
 		n.start(server)
 		admin := n.createAdminKey()
 		data, s := newDataset("shop"), n.connect(admin)
 		data.createCatalog(s)
+		data.Format = r.format
 		data.writeRound(s)
-		runScript(t, cli.With("RUNNEL_ENDPOINT="+n.GRPC, "RUNNEL_KEY="+keyFile(t, admin)), servicesScript, output)
+		steps := servicesScript
+		if r.format >= thirdRelease.format {
+			steps = slices.Concat(steps, thirdScript)
+		}
+		runScript(t, cli.With("RUNNEL_ENDPOINT="+n.GRPC, "RUNNEL_KEY="+keyFile(t, admin)), steps, output)
 		n.Stop()
 	}
 	return output.types()
@@ -164,7 +206,9 @@ func runScript(t *testing.T, cli processes.Program, steps []step, output documen
 	writeFile(t, columns, "id bigint\n")
 	writeFile(t, filepath.Join(code, "word"), "print")
 	writeFile(t, filepath.Join(code, "app.py"), "")
-	expand := strings.NewReplacer("LINES", lines, "COLUMNS", columns, "CODE", code, "BACKUP", t.TempDir(), "NOWHERE", nowhere, "_", " ")
+	template := filepath.Join(t.TempDir(), "template.json")
+	writeFile(t, template, stackTemplate)
+	expand := strings.NewReplacer("TEMPLATE", template, "LINES", lines, "COLUMNS", columns, "CODE", code, "BACKUP", t.TempDir(), "NOWHERE", nowhere, "_", " ")
 	for _, step := range steps {
 		args := strings.Fields(step.line)
 		for i := range args {
@@ -173,7 +217,7 @@ func runScript(t *testing.T, cli processes.Program, steps []step, output documen
 		r := cli.Run(t, args...)
 		if r.Code != step.code {
 			t.Errorf("runnel %s: exit code %d, want %d\n%s", step.line, r.Code, step.code, r.Stderr)
-		} else if strings.Contains(step.line, "--output json") {
+		} else if strings.HasSuffix(step.line, " json") {
 			if !json.Valid([]byte(r.Stdout)) {
 				t.Fatalf("runnel %s did not print one JSON value: %q", step.line, r.Stdout)
 			}

@@ -69,10 +69,12 @@ const (
 	mappingsPath  = "/2015-03-31/event-source-mappings/"
 )
 
-// functionCode returns a zip file with the dataset's name as its word, and padding that does not compress.
+// functionCode returns a zip file with the dataset's name as its word, and uncompressed padding. The padding
+// repeats, which keeps the fixtures small, but with a prime period, so no two chunks are equal.
 func (d *dataset) functionCode(s *session, padding int) []byte {
-	noise := make([]byte, padding)
+	noise := make([]byte, 251)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // It never fails.
+	noise = bytes.Repeat(noise, padding/len(noise))
 	var code bytes.Buffer
 	archive := zip.NewWriter(&code)
 	for i, content := range [][]byte{[]byte(d.Name), noise} {
@@ -204,4 +206,47 @@ func (d *dataset) observeFunctions(s *session, seen document) {
 	delete(mapping, "LastProcessingResult")
 	seen.add(s.t, "mapping of "+d.function(), mapping)
 	seen.addCheckpoints(s, d.function(), "lambda."+d.Mapping)
+}
+
+// versioned names a function that has a role, a version and an alias, and its layer.
+func (d *dataset) versioned() string { return d.Name + "-versioned" }
+
+func (d *dataset) layerPath() string { return "/2018-10-31/layers/" + d.versioned() + "/versions" }
+
+func (d *dataset) eventConfigPath() string {
+	return "/2019-09-25/functions/" + d.versioned() + "/event-invoke-config?Qualifier=live"
+}
+
+func (d *dataset) createVersions(s *session) {
+	code, path := base64.StdEncoding.EncodeToString(d.functionCode(s, 0)), functionsPath+d.versioned()
+	s.rest("lambda", "POST "+d.layerPath(), `{"Description": "shared", "Content": {"ZipFile": %q}}`, code)
+	s.rest("lambda", "POST "+functionsPath, `{"FunctionName": %q, "Runtime": %q, "Handler": "app.handler", "Role": %q, "Timeout": 60,
+		"MemorySize": 256, "Code": {"ZipFile": %q}, "Layers": [%q], "Publish": true}`,
+		d.versioned(), functionRuntime, d.roleARN(), code, arn("lambda", "layer:"+d.versioned()+":1"))
+	s.rest("lambda", "POST "+path+"/aliases", `{"Name": "live", "FunctionVersion": "1"}`)
+	s.rest("lambda", "POST "+path+"/policy", `{"StatementId": "logs", "Action": "lambda:InvokeFunction", "Principal": "logs.amazonaws.com"}`)
+	s.rest("lambda", "PUT "+d.eventConfigPath(), `{"MaximumRetryAttempts": 1}`)
+}
+
+// writeVersions lets the previous round's asynchronous event run, and leaves a new one waiting for concurrency.
+func (d *dataset) writeVersions(s *session) {
+	concurrency := "/2017-10-31/functions/" + d.versioned() + "/concurrency"
+	event := func(round int) string { return fmt.Sprintf("event %d.", round) }
+	if d.Round > 1 {
+		s.rest("lambda", "DELETE "+concurrency, "")
+		s.waitForAWS(event(d.Round-1), "logs:FilterLogEvents", `{"logGroupName": "/aws/lambda/%s"}`, d.versioned())
+	}
+	s.rest("lambda", "PUT "+concurrency, `{"ReservedConcurrentExecutions": 0}`)
+	body := fmt.Sprintf(`{"Records": [{"Kinesis": {"Data": %q}}]}`, base64.StdEncoding.EncodeToString([]byte(event(d.Round))))
+	r := s.send("lambda", "POST "+functionsPath+d.versioned()+"/invocations?Qualifier=live", http.Header{"X-Amz-Invocation-Type": {"Event"}}, body)
+	if r.status != http.StatusAccepted {
+		s.t.Fatalf("an asynchronous invocation got status %d: %s", r.status, r.body)
+	}
+}
+
+func (d *dataset) observeVersions(s *session, seen document) {
+	function := functionsPath + d.versioned()
+	for _, path := range []string{function + "/versions", function + "/aliases", function + "/policy", d.layerPath(), d.eventConfigPath()} {
+		seen.add(s.t, path, s.rest("lambda", "GET "+path, ""))
+	}
 }

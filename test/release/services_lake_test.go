@@ -120,3 +120,29 @@ func (d *dataset) observeWorkgroup(s *session, seen document) {
 	}
 	s.t.Fatalf("the chart %s is missing", d.lake())
 }
+
+// bucketSettings returns the body of each setting of the lake, by its query parameter.
+func (d *dataset) bucketSettings() map[string]string {
+	return map[string]string{
+		"policy": fmt.Sprintf(`{"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Principal": "*", "Action": "s3:PutObject",
+			"Resource": "arn:aws:s3:::%s/locked/*"}]}`, d.lake()),
+		"lifecycle": `<LifecycleConfiguration><Rule><ID>scratch</ID><Status>Enabled</Status><Filter><Prefix>scratch/</Prefix></Filter>
+			<Expiration><Days>3</Days></Expiration></Rule></LifecycleConfiguration>`,
+		"publicAccessBlock": `<PublicAccessBlockConfiguration><BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>`,
+	}
+}
+
+func (d *dataset) createBucketSettings(s *session) {
+	for name, body := range d.bucketSettings() {
+		s.rest("s3", "PUT /"+d.lake()+"?"+name, "%s", body)
+	}
+}
+
+func (d *dataset) observeBucketSettings(s *session, seen document) {
+	for name := range d.bucketSettings() {
+		seen.add(s.t, name+" of "+d.lake(), string(s.rest("s3", "GET /"+d.lake()+"?"+name, "")))
+	}
+	if r := s.send("s3", "PUT /"+d.lake()+"/locked/object", nil, ""); r.status != http.StatusForbidden {
+		s.t.Fatalf("a put that the bucket's policy denies got status %d: %s", r.status, r.body)
+	}
+}

@@ -14,12 +14,13 @@ import (
 
 const customMetric = `"MetricName": "Orders", "Unit": "Count", "Dimensions": [{"Name": "shop", "Value": "north"}]`
 
-// metricMinute is the minute to which all rounds add their samples, in seconds since 1970.
-var metricMinute = time.Now().Truncate(time.Minute).Unix()
+func (d *dataset) createMetrics(s *session) {
+	d.MetricMinute = s.node.now().Truncate(time.Minute).Unix()
+}
 
 func (d *dataset) writeMetrics(s *session) {
 	s.aws("monitoring:PutMetricData", `{"Namespace": %q, "MetricData": [{%s, "Timestamp": %d, "Values": [0.5, %d]}]}`,
-		d.Name, customMetric, metricMinute, d.Round)
+		d.Name, customMetric, d.MetricMinute, d.Round)
 }
 
 func (d *dataset) observeMetrics(s *session, seen document) {
@@ -33,7 +34,7 @@ func (d *dataset) observeMetrics(s *session, seen document) {
 	testenv.Eventually(s.t, "the statistics are complete", func() bool {
 		check(s.t, json.Unmarshal(s.aws("monitoring:GetMetricStatistics", `{"Namespace": %q, %s,
 			"StartTime": %d, "EndTime": %d, "Period": 60, "Statistics": ["SampleCount", "Sum", "Minimum", "Maximum"]}`,
-			d.Name, customMetric, metricMinute, metricMinute+60), &got))
+			d.Name, customMetric, d.MetricMinute, d.MetricMinute+60), &got))
 		return !strings.Contains(got.Label, "did not respond")
 	})
 	rounds := float64(d.Round)
@@ -41,6 +42,32 @@ func (d *dataset) observeMetrics(s *session, seen document) {
 		s.t.Fatalf("the custom metric of %s has the points %+v, want %+v", d.Name, got.Datapoints, want)
 	}
 	seen.addAWS(s, "monitoring:ListMetrics", `{"Namespace": %q}`, d.Name)
+}
+
+// createAlarm creates an alarm that ignores its lack of data, so only writeAlarm changes its state.
+func (d *dataset) createAlarm(s *session) {
+	s.aws("monitoring:PutMetricAlarm", `{"AlarmName": %q, "Namespace": "silent", %s, "Statistic": "Sum", "Period": 60, "EvaluationPeriods": 3,
+		"DatapointsToAlarm": 2, "Threshold": 1.5, "ComparisonOperator": "GreaterThanThreshold", "TreatMissingData": "ignore",
+		"Tags": [{"Key": "team", "Value": "ops"}]}`, d.Name, customMetric)
+}
+
+func (d *dataset) writeAlarm(s *session) {
+	s.aws("monitoring:SetAlarmState", `{"AlarmName": %q, "StateValue": %q, "StateReason": "round %d"}`, d.Name, []string{"OK", "ALARM"}[d.Round%2], d.Round)
+}
+
+func (d *dataset) observeAlarm(s *session, seen document) {
+	alarms := decode[struct{ MetricAlarms []map[string]any }](s.t, s.aws("monitoring:DescribeAlarms", `{"AlarmNames": [%q]}`, d.Name)).MetricAlarms
+	for _, alarm := range alarms {
+		// After a crash or a restore, these report that samples may be missing. The history keeps the reasons.
+		delete(alarm, "StateReason")
+		delete(alarm, "EvaluationState")
+	}
+	seen.add(s.t, "alarm "+d.Name, alarms)
+	seen.addAWS(s, "monitoring:ListTagsForResource", `{"ResourceARN": %q}`, arn("cloudwatch", "alarm:"+d.Name))
+	history := seen.addAWS(s, "monitoring:DescribeAlarmHistory", `{"AlarmName": %q, "HistoryItemType": "StateUpdate"}`, d.Name)
+	if len(decode[struct{ AlarmHistoryItems []any }](s.t, history).AlarmHistoryItems) != d.Round {
+		s.t.Fatalf("after %d changes of state, the alarm has the history %s", d.Round, history)
+	}
 }
 
 // waitForSavedMetrics waits until a crash of the node or a backup would lose no custom metrics.

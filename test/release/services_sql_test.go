@@ -80,7 +80,7 @@ func (d *dataset) checkResults(s *session) {
 			want = append(want, fmt.Sprintf("%d,%s,%d\n", window.day, window.item, total))
 		}
 	}
-	s.waitForLines(d.results(), want, func(data []byte) string { return string(data) })
+	s.waitForLines(d.results(), want, asText)
 }
 
 func (d *dataset) observeApplication(s *session, seen document) {

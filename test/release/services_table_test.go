@@ -106,3 +106,27 @@ func (d *dataset) observeTable(s *session, seen document) {
 	}
 	seen.addAWS(s, "dynamodb:ListTagsOfResource", `{"ResourceArn": %q}`, arn("dynamodb", "table/"+d.table()))
 }
+
+func (d *dataset) encryptedTable() string { return d.Name + "-vault" }
+
+func (d *dataset) createEncryptedTable(s *session) {
+	s.aws("dynamodb:CreateTable", `{"TableName": %q, "BillingMode": "PAY_PER_REQUEST",
+		"AttributeDefinitions": [{"AttributeName": "customer", "AttributeType": "S"}, {"AttributeName": "n", "AttributeType": "N"}],
+		"KeySchema": [{"AttributeName": "customer", "KeyType": "HASH"}, {"AttributeName": "n", "KeyType": "RANGE"}],
+		"SSESpecification": {"Enabled": true, "SSEType": "KMS", "KMSMasterKeyId": %q}}`, d.encryptedTable(), d.keyAlias())
+}
+
+func (d *dataset) writeEncryptedTable(s *session) {
+	s.aws("dynamodb:PutItem", `{"TableName": %q, "Item": %s}`, d.encryptedTable(), itemJSON(d.Round, "secret"))
+}
+
+// observeEncryptedTable reads by key, because a scan would not notice a change in how keys are stored.
+func (d *dataset) observeEncryptedTable(s *session, seen document) {
+	for round := 1; round <= d.Round; round++ {
+		got := s.aws("dynamodb:GetItem", `{"TableName": %q, "Key": {%s}}`, d.encryptedTable(), itemKey(round))
+		if fmt.Sprint(decode[struct{ Item any }](s.t, got).Item) != fmt.Sprint(decode[any](s.t, []byte(itemJSON(round, "secret")))) {
+			s.t.Fatalf("item %d of %s is %s", round, d.encryptedTable(), got)
+		}
+	}
+	seen.addAWS(s, "dynamodb:DescribeTable", `{"TableName": %q}`, d.encryptedTable())
+}

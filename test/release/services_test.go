@@ -15,9 +15,11 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// services are the parts of a dataset that need format version 5. Their content is written in
+// services are the parts of a dataset that need format version 5 or later. Their content is written in
 // rounds, and follows from the dataset's name and round.
 var services = []struct {
+	// format is the format version of the first release that has the service.
+	format uint32
 	// create creates the service's resources.
 	create func(*dataset, *session)
 	// write finishes the work that the previous round left open, checks its results, and leaves new work open.
@@ -25,13 +27,31 @@ var services = []struct {
 	// observe checks the content without changing it, and adds the resources' descriptions to a document.
 	observe func(*dataset, *session, document)
 }{
-	{nil, (*dataset).writeMetrics, (*dataset).observeMetrics}, // first, because nodes save them with a delay
-	{(*dataset).createTable, (*dataset).writeTable, (*dataset).observeTable},
-	{(*dataset).createQueue, (*dataset).writeQueue, (*dataset).observeQueue},
-	{(*dataset).createApplication, (*dataset).writeApplication, (*dataset).observeApplication},
-	{(*dataset).createFunctions, (*dataset).writeFunctions, (*dataset).observeFunctions},
-	{(*dataset).createLake, (*dataset).writeLake, (*dataset).observeLake},
-	{(*dataset).createWorkgroup, nil, (*dataset).observeWorkgroup},
+	{5, (*dataset).createMetrics, (*dataset).writeMetrics, (*dataset).observeMetrics}, // first, because nodes save them with a delay
+	{5, (*dataset).createTable, (*dataset).writeTable, (*dataset).observeTable},
+	{5, (*dataset).createQueue, (*dataset).writeQueue, (*dataset).observeQueue},
+	{5, (*dataset).createApplication, (*dataset).writeApplication, (*dataset).observeApplication},
+	{5, (*dataset).createFunctions, (*dataset).writeFunctions, (*dataset).observeFunctions},
+	{5, (*dataset).createLake, (*dataset).writeLake, (*dataset).observeLake},
+	{5, (*dataset).createWorkgroup, nil, (*dataset).observeWorkgroup},
+
+	{6, (*dataset).createRole, nil, (*dataset).observeRole},
+	{6, (*dataset).createKMSKey, nil, (*dataset).observeKMSKey},
+	{6, (*dataset).createParameter, (*dataset).writeParameter, (*dataset).observeParameter},
+	{6, (*dataset).createEncryptedTable, (*dataset).writeEncryptedTable, (*dataset).observeEncryptedTable},
+	{6, (*dataset).createLogs, (*dataset).writeLogs, (*dataset).observeLogs},
+	{6, (*dataset).createAlarm, (*dataset).writeAlarm, (*dataset).observeAlarm},
+	{6, (*dataset).createStack, (*dataset).writeStack, (*dataset).observeStack},
+	{6, (*dataset).createBucketSettings, nil, (*dataset).observeBucketSettings},
+	{6, (*dataset).createVersions, (*dataset).writeVersions, (*dataset).observeVersions},
+	{6, (*dataset).createWorkflow, (*dataset).writeWorkflow, (*dataset).observeWorkflow},
+	{6, (*dataset).createPipeline, (*dataset).writePipeline, (*dataset).observePipeline},
+	{6, (*dataset).createVideo, (*dataset).writeVideo, (*dataset).observeVideo},
+	{6, nil, (*dataset).writeMirror, (*dataset).observeMirror},
+	{6, (*dataset).createStandby, nil, (*dataset).observeStandby},
+	{6, (*dataset).createCompressed, (*dataset).writeCompressed, (*dataset).observeCompressed},
+	{6, (*dataset).createCaps, nil, (*dataset).observeCaps},
+	{6, (*dataset).createRestoredStream, nil, (*dataset).observeRestoredStream},
 }
 
 // writeRound writes the next round of every service. The first round creates the resources.
@@ -39,6 +59,9 @@ func (d *dataset) writeRound(s *session) {
 	s.t.Helper()
 	d.Round++
 	for _, service := range services {
+		if service.format > d.Format {
+			continue
+		}
 		if d.Round == 1 && service.create != nil {
 			service.create(d, s)
 		}
@@ -54,7 +77,9 @@ func (d *dataset) observeServices(s *session, seen document) {
 		return
 	}
 	for _, service := range services {
-		service.observe(d, s, seen)
+		if service.format <= d.Format {
+			service.observe(d, s, seen)
+		}
 	}
 }
 
@@ -115,6 +140,16 @@ func (s *session) waitForLines(name string, want []string, describe func(data []
 	})
 	check(s.t, sameLines(name, got, want))
 }
+
+// linesUpTo returns the roundLines of the rounds from 1 to last.
+func linesUpTo(kind string, last int) (lines []string) {
+	for round := 1; round <= last; round++ {
+		lines = append(lines, roundLines(kind, round)...)
+	}
+	return lines
+}
+
+func asText(data []byte) string { return string(data) }
 
 // roundLines returns three lines that name a kind of record and a round.
 func roundLines(kind string, round int) (lines []string) {

@@ -7,10 +7,13 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"encoding/xml"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -48,7 +51,7 @@ func (n *node) connect(key client.NewKey, opts ...client.Option) *session {
 	n.t.Helper()
 	opts = append(opts, client.WithGivenNodes())
 	if key.ID != "" {
-		opts = append(opts, client.WithKey(key.ID, key.Secret, key.SessionToken))
+		opts = append(opts, n.signWith(key))
 	}
 	c, err := client.New(n.GRPC, opts...)
 	check(n.t, err)
@@ -74,12 +77,17 @@ func (s session) in(region string) *session {
 // jsonAPIs holds the X-Amz-Target prefix and the JSON version of each API, by signing name.
 var jsonAPIs = map[string]struct{ target, version string }{
 	"athena":           {"AmazonAthena", "1.1"},
+	"datapipeline":     {"DataPipeline", "1.1"},
 	"dynamodb":         {"DynamoDB_20120810", "1.0"},
+	"ecr":              {"AmazonEC2ContainerRegistry_V20150921", "1.1"},
 	"firehose":         {"Firehose_20150804", "1.1"},
 	"glue":             {"AWSGlue", "1.1"},
 	"kinesis":          {"Kinesis_20131202", "1.1"},
 	"kinesisanalytics": {"KinesisAnalytics_20150814", "1.1"},
+	"kms":              {"TrentService", "1.1"},
+	"logs":             {"Logs_20140328", "1.1"},
 	"monitoring":       {"GraniteServiceVersion20100801", "1.0"},
+	"ssm":              {"AmazonSSM", "1.1"},
 }
 
 type response struct {
@@ -147,6 +155,57 @@ func (s *session) aws(action, format string, args ...any) json.RawMessage {
 		s.t.Fatalf("%s %s at %s: status %d: %s", action, fmt.Sprintf(format, args...), s.node.HTTP, status, body)
 	}
 	return json.RawMessage(body)
+}
+
+// queryVersions holds the version of each API that has only the Query protocol, by signing name.
+var queryVersions = map[string]string{"cloudformation": "2010-05-15", "iam": "2010-05-08", "sts": "2011-06-15"}
+
+// query calls an action such as "iam:GetRole", which must succeed, with pairs of a parameter's name and
+// value. It returns the texts in the result by their paths, such as "Role.Tags.member.Key".
+func (s *session) query(action string, pairs ...string) map[string][]string {
+	s.t.Helper()
+	service, operation, _ := strings.Cut(action, ":")
+	call := queryRequest(service, queryVersions[service], operation)
+	for pair := range slices.Chunk(pairs, 2) {
+		call.body += "&" + pair[0] + "=" + url.QueryEscape(pair[1])
+	}
+	r := s.send(service, call.route, call.header, call.body)
+	if r.status != http.StatusOK {
+		s.t.Fatalf("%s %q at %s: status %d: %s", action, pairs, s.node.HTTP, r.status, r.body)
+	}
+	var envelope xmlElement
+	check(s.t, xml.Unmarshal([]byte(r.body), &envelope))
+	texts := map[string][]string{}
+	for _, child := range envelope.Children {
+		if child.XMLName.Local == operation+"Result" {
+			child.collect("", texts)
+		}
+	}
+	return texts
+}
+
+type xmlElement struct {
+	XMLName  xml.Name
+	Text     string       `xml:",chardata"`
+	Children []xmlElement `xml:",any"`
+}
+
+func (e xmlElement) collect(prefix string, texts map[string][]string) {
+	for _, child := range e.Children {
+		path := prefix + child.XMLName.Local
+		if len(child.Children) == 0 {
+			texts[path] = append(texts[path], child.Text)
+		}
+		child.collect(path+".", texts)
+	}
+}
+
+// waitForAWS repeats a call of aws until its response contains want.
+func (s *session) waitForAWS(want, action, format string, args ...any) {
+	s.t.Helper()
+	testenv.EventuallyNoError(s.t, action+" returns "+want, func() error {
+		return s.expectAWS(http.StatusOK, want, action, fmt.Sprintf(format, args...))
+	})
 }
 
 // settled checks the result of a change to a stream, and waits until the change

@@ -90,6 +90,7 @@ func (d *dataset) checkOnlyInTier(s *session) {
 // TestReleasedRecordsReachTheTier follows records that the first release stored as blocks, packs
 // and dense packs through finalize, a crash, and their move to tiered storage.
 func TestReleasedRecordsReachTheTier(t *testing.T) {
+	firstRelease.skipIfShort(t)
 	if testenv.Size(true, false) {
 		t.Skip("builds the first release; set RUNNEL_FULL=1")
 	}

@@ -24,7 +24,20 @@ func (d *dataset) createMixedStream(s *session) {
 // countBlocks needs the current binary on all nodes.
 func (u *upgrade) countBlocks(name string) blockmix.Counts {
 	u.t.Helper()
-	return workload.CountBlocks(u.t, u.nodes[0].GRPC, name, client.WithKey(u.admin.ID, u.admin.Secret, ""))
+	return u.connect(0).countBlocks(name)
+}
+
+func (s *session) countBlocks(name string) blockmix.Counts {
+	s.t.Helper()
+	return workload.CountBlocks(s.t, s.node.GRPC, name, s.node.signWith(s.key))
+}
+
+// defaultForms returns the forms in a stream that was written before and after finalize, with default settings.
+func (u *upgrade) defaultForms() []blockmix.Form {
+	if u.release.compresses() {
+		return []blockmix.Form{blockmix.Fast}
+	}
+	return []blockmix.Form{blockmix.Plain, blockmix.Fast}
 }
 
 // checkNothingIsCompressed runs before finalize, while the release must still be able to read every block.
@@ -45,17 +58,23 @@ func (u *upgrade) putEveryForm(data *dataset) {
 	u.step("store compressed blocks")
 	s, name := u.connect(1), data.mixed()
 	data.put(s, name, false)
-	check(u.t, u.countBlocks(name).Want(blockmix.Plain, blockmix.Fast))
+	check(u.t, u.countBlocks(name).Want(u.defaultForms()...))
+	data.putEveryForm(s, name)
+}
+
+// putEveryForm stores blocks of each form in a stream, which ends up encrypted.
+func (d *dataset) putEveryForm(s *session, name string) {
+	s.t.Helper()
 	encrypted := false
 	for _, form := range blockmix.Forms {
 		if form.Encrypted && !encrypted {
 			s.encrypt(name)
 			encrypted = true
 		}
-		check(u.t, s.SetCompression(s.ctx, name, client.Compression(form.Compression.String())))
-		testenv.Eventually(u.t, fmt.Sprintf("the shard's leader stores a block as %+v", form), func() bool {
-			data.put(s, name, encrypted)
-			return u.countBlocks(name)[form] > 0
+		check(s.t, s.SetCompression(s.ctx, name, client.Compression(form.Compression.String())))
+		testenv.Eventually(s.t, fmt.Sprintf("the shard's leader stores a block as %+v", form), func() bool {
+			d.put(s, name, encrypted)
+			return s.countBlocks(name)[form] > 0
 		})
 	}
 }
@@ -64,7 +83,7 @@ func (u *upgrade) putEveryForm(data *dataset) {
 func (u *upgrade) checkReleasedClient(data *dataset) {
 	u.t.Helper()
 	u.step("read compressed blocks with the released client")
-	check(u.t, u.countBlocks(loadStream).Want(blockmix.Plain, blockmix.Fast))
+	check(u.t, u.countBlocks(loadStream).Want(u.defaultForms()...))
 	check(u.t, u.countBlocks(data.mixed()).Want(blockmix.Forms...))
 	var want strings.Builder
 	for _, r := range slices.Repeat(data.Records[data.mixed()], 2) {

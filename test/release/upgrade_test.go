@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testkit/processes"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
+	"github.com/runnel-io/runnel/test/internal/workload"
 )
 
 // TestRollingUpgrade upgrades a released cluster one node at a time, rolls it back, and upgrades it
@@ -26,6 +27,7 @@ func TestRollingUpgrade(t *testing.T) {
 // version than the working tree has. That exercises the release's rejection of newer formats even
 // while the working tree has none.
 func TestRollingUpgradeToNextFormat(t *testing.T) {
+	lastRelease.skipIfShort(t)
 	if testenv.Size(true, false) {
 		t.Skip("compiles the server again; set RUNNEL_FULL=1")
 	}
@@ -90,7 +92,9 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	if got := u.status().Version; got != r.format {
 		t.Fatalf("the format version changed from %d to %d without finalize", r.format, got)
 	}
-	u.checkNothingIsCompressed(records)
+	if !r.compresses() {
+		u.checkNothingIsCompressed(records)
+	}
 
 	u.step("finalize")
 	// The leader may not have heard from the last node yet.
@@ -209,6 +213,7 @@ func (u *upgrade) store(name string, leader, via int) (*dataset, document) {
 	u.step("store dataset %q through node %d while node %d leads", name, via, leader)
 	u.lead(metadataGroup, leader)
 	data := newDataset(name)
+	data.Format = u.release.format
 	data.populateStreams(u.connect(via))
 	u.datasets = append(u.datasets, data)
 	u.continueServices(via)
@@ -268,6 +273,11 @@ func (u *upgrade) exerciseMixed(name string, leader, via int) {
 			check(u.t, through.PauseDelivery(through.ctx, previous.prompt()))
 			check(u.t, through.ResumeDelivery(through.ctx, previous.prompt()))
 		}
+	}
+
+	if u.release.movesShards() {
+		u.step("move shards through node %d", via)
+		workload.MoveShards(u.t, s.node.connect(client.NewKey{}).Client, s.Client, leader, previous.consumed())
 	}
 
 	u.step("resume dataset %q through node %d", previous.Name, via)

@@ -3,6 +3,7 @@
 package release
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/internal/testkit/mkvtest"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/videotest"
 )
 
@@ -34,36 +36,88 @@ func (u *upgrade) recordVideo() {
 	u.t.Helper()
 	u.step("record video")
 	u.connect(0).in(otherRegion).rest("kinesisvideo", "POST /createStream", videoStream)
-	header := http.Header{
-		"X-Amzn-Stream-Name":            {"door"},
-		"X-Amzn-Fragment-Timecode-Type": {"ABSOLUTE"},
-		"X-Amz-Content-Sha256":          {"UNSIGNED-PAYLOAD"},
-	}
 	for i := range u.nodes {
-		media := slices.Concat(mkvtest.Header(mkvtest.H264), mkvtest.Cluster(int64(i)*1000, mkvtest.Block(1, 0, true, videotest.Frame(i))))
-		r := u.connect(i).in(otherRegion).send("kinesisvideo", "POST /putMedia", header, string(media))
-		if !strings.Contains(r.body, "PERSISTED") {
-			u.t.Fatalf("node %d did not store the fragment: status %d: %s", i, r.status, r.body)
-		}
+		u.connect(i).in(otherRegion).putFragment("door", i, videotest.Frame(i))
 	}
 }
 
 // checkVideo reads the fragments of recordVideo through one node.
 func (u *upgrade) checkVideo(node int) {
 	u.t.Helper()
-	s := u.connect(node).in(otherRegion)
-	var list struct {
-		Fragments []struct{ FragmentNumber string }
+	u.connect(node).in(otherRegion).checkFragments("door", len(u.nodes), videotest.Frame)
+}
+
+// storedVideo is a video stream of a dataset.
+type storedVideo struct {
+	name, settings string
+	frameKiB       int
+}
+
+// videos returns a stream whose fragments span records, and an encrypted one. The latter has small frames,
+// because a fixture cannot compress them.
+func (d *dataset) videos() []storedVideo {
+	return []storedVideo{
+		{d.Name + "-video", `"Tags": {"team": "guards"}`, 150},
+		{d.Name + "-secret-video", `"KmsKeyId": "alias/records"`, 1},
 	}
-	check(u.t, json.Unmarshal(s.rest("kinesisvideo", "POST /listFragments", `{"StreamName": "door", "FragmentSelector":
-		{"FragmentSelectorType": "PRODUCER_TIMESTAMP", "TimestampRange": {"StartTimestamp": 0, "EndTimestamp": 60}}}`), &list))
-	if len(list.Fragments) != len(u.nodes) {
-		u.t.Fatalf("node %d lists %d fragments, want %d", node, len(list.Fragments), len(u.nodes))
+}
+
+// frame repeats with a period that does not divide the size of a record.
+func (v storedVideo) frame(i int) []byte {
+	return bytes.Repeat(testenv.Noise(fmt.Sprint("frame ", i), 1025), v.frameKiB)
+}
+
+func (d *dataset) createVideo(s *session) {
+	for _, v := range d.videos() {
+		s.rest("kinesisvideo", "POST /createStream", `{"StreamName": %q, "DataRetentionInHours": 48, %s}`, v.name, v.settings)
 	}
-	for i, f := range list.Fragments {
-		r := s.send("kinesisvideo", "POST /getMediaForFragmentList", nil, fmt.Sprintf(`{"StreamName": "door", "Fragments": [%q]}`, f.FragmentNumber))
-		if !strings.Contains(r.body, string(videotest.Frame(i))) {
-			u.t.Fatalf("fragment %d lacks its frame: status %d: %.200q", i, r.status, r.body)
+}
+
+func (d *dataset) writeVideo(s *session) {
+	for _, v := range d.videos() {
+		s.putFragment(v.name, d.Round-1, v.frame(d.Round-1))
+	}
+}
+
+func (d *dataset) observeVideo(s *session, seen document) {
+	for _, v := range d.videos() {
+		seen.add(s.t, "fragments of "+v.name, s.checkFragments(v.name, d.Round, v.frame))
+		for _, route := range []string{"POST /describeStream", "POST /listTagsForStream"} {
+			seen.add(s.t, route+" "+v.name, s.rest("kinesisvideo", route, `{"StreamName": %q}`, v.name))
 		}
 	}
+}
+
+// putFragment uploads a frame as a fragment at second i.
+func (s *session) putFragment(name string, i int, frame []byte) {
+	s.t.Helper()
+	header := http.Header{
+		"X-Amzn-Stream-Name":            {name},
+		"X-Amzn-Fragment-Timecode-Type": {"ABSOLUTE"},
+		"X-Amz-Content-Sha256":          {"UNSIGNED-PAYLOAD"},
+	}
+	media := slices.Concat(mkvtest.Header(mkvtest.H264), mkvtest.Cluster(int64(i)*1000, mkvtest.Block(1, 0, true, frame)))
+	if r := s.send("kinesisvideo", "POST /putMedia", header, string(media)); !strings.Contains(r.body, "PERSISTED") {
+		s.t.Fatalf("the node at %s did not store fragment %d: status %d: %s", s.node.HTTP, i, r.status, r.body)
+	}
+}
+
+// checkFragments reads the fragments of putFragment, and returns their list.
+func (s *session) checkFragments(name string, want int, frame func(int) []byte) json.RawMessage {
+	s.t.Helper()
+	list := s.rest("kinesisvideo", "POST /listFragments", `{"StreamName": %q, "FragmentSelector":
+		{"FragmentSelectorType": "PRODUCER_TIMESTAMP", "TimestampRange": {"StartTimestamp": 0, "EndTimestamp": 60}}}`, name)
+	fragments := decode[struct {
+		Fragments []struct{ FragmentNumber string }
+	}](s.t, list).Fragments
+	if len(fragments) != want {
+		s.t.Fatalf("the node at %s lists %d fragments, want %d", s.node.HTTP, len(fragments), want)
+	}
+	for i, f := range fragments {
+		r := s.send("kinesisvideo", "POST /getMediaForFragmentList", nil, fmt.Sprintf(`{"StreamName": %q, "Fragments": [%q]}`, name, f.FragmentNumber))
+		if !strings.Contains(r.body, string(frame(i))) {
+			s.t.Fatalf("fragment %d lacks its frame: status %d: %.200q", i, r.status, r.body)
+		}
+	}
+	return list
 }
