@@ -176,7 +176,7 @@ var parts = []part{
 		packages: []string{"test/scale"},
 	},
 	{
-		name: "releases", about: "compatibility with every release, and an upgrade to the next format",
+		name: "releases", about: "builds of every release: mixed clusters, rollbacks, CI's stored lists, and an upgrade to the next format",
 		command:  `RUNNEL_FULL=1 GOFLAGS="$GOFLAGS -skip=TestWriteFixture" .ci/unskipped make -o build test-release`,
 		packages: []string{"test/release"}, server: everyService, files: []string{"proto"},
 	},
