@@ -174,6 +174,7 @@ func testStoredDirectory(t *testing.T, r release) {
 	}
 	f.Data.putWide(s)
 	f.Data.observe(s)
+	f.Data.finishEvents(s)
 	stop()
 	n.MustRun(t, "inspect", n.Dir)
 }
@@ -191,6 +192,7 @@ func testStoredBackup(t *testing.T, r release) {
 	f.Data.resume(s)
 	f.Data.waitAllDelivered(s)
 	f.Data.observe(s)
+	f.Data.finishEvents(s)
 	stop()
 	n.MustRun(t, "inspect", n.Dir)
 }
@@ -218,7 +220,8 @@ func openFixture(t *testing.T, r release) (f fixture, dir string, n *node) {
 	writeObjectMetadata(t, at.buckets, f.Objects)
 	n = newNode(t, at, "dev")
 	check(t, os.Chmod(n.site.keyring, 0o600))
-	n.Program, n.clockOffset = currentProgram(t), time.Until(f.Written.Add(time.Minute))
+	n.Program = currentProgram(t)
+	n.clockOffset.Store(int64(time.Until(f.Written.Add(time.Minute))))
 	return f, dir, n
 }
 

@@ -103,7 +103,7 @@ func (n *node) restoreInProcess(dir string) {
 
 // signWith returns the option with which a client signs its calls to the node.
 func (n *node) signWith(key client.NewKey) client.Option {
-	if n.clockOffset == 0 {
+	if n.clockOffset.Load() == 0 {
 		return client.WithKey(key.ID, key.Secret, key.SessionToken)
 	}
 	return client.WithDialOptions(grpc.WithPerRPCCredentials(nodeClockSigner{n, key}))

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -101,8 +102,8 @@ type node struct {
 	site site
 	// members are the nodes of its cluster, or nil if it is alone.
 	members []*node
-	// clockOffset is the node's time minus the machine's. It is zero except for the stored fixtures.
-	clockOffset time.Duration
+	// clockOffset is the node's time minus the machine's, in nanoseconds. It is zero except for the stored fixtures.
+	clockOffset atomic.Int64
 }
 
 // newNode returns a node that has not started. The first of args is "dev" or "server". With the zero
@@ -122,7 +123,7 @@ func (n *node) runsRelease() bool {
 	return slices.ContainsFunc(allReleases, func(r release) bool { return strings.Contains(n.Binary, r.commit) })
 }
 
-func (n *node) now() time.Time { return time.Now().Add(n.clockOffset) }
+func (n *node) now() time.Time { return time.Now().Add(time.Duration(n.clockOffset.Load())) }
 
 // waitForStoreUpgrade waits until the node's store has followed the cluster's format version. That
 // marker lets an older binary reject the directory before it changes a file, so every new format

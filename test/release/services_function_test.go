@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
@@ -226,22 +227,43 @@ func (d *dataset) createVersions(s *session) {
 	s.rest("lambda", "POST "+path+"/aliases", `{"Name": "live", "FunctionVersion": "1"}`)
 	s.rest("lambda", "POST "+path+"/policy", `{"StatementId": "logs", "Action": "lambda:InvokeFunction", "Principal": "logs.amazonaws.com"}`)
 	s.rest("lambda", "PUT "+d.eventConfigPath(), `{"MaximumRetryAttempts": 1}`)
+	s.rest("lambda", "PUT "+d.concurrencyPath(), `{"ReservedConcurrentExecutions": 0}`)
 }
 
-// writeVersions lets the previous round's asynchronous event run, and leaves a new one waiting for concurrency.
+func (d *dataset) concurrencyPath() string {
+	return "/2017-10-31/functions/" + d.versioned() + "/concurrency"
+}
+
+func eventLine(round int) string { return fmt.Sprintf("event %d.", round) }
+
+// writeVersions adds an asynchronous event, which waits for concurrency until finishEvents.
 func (d *dataset) writeVersions(s *session) {
-	concurrency := "/2017-10-31/functions/" + d.versioned() + "/concurrency"
-	event := func(round int) string { return fmt.Sprintf("event %d.", round) }
-	if d.Round > 1 {
-		s.rest("lambda", "DELETE "+concurrency, "")
-		s.waitForAWS(event(d.Round-1), "logs:FilterLogEvents", `{"logGroupName": "/aws/lambda/%s"}`, d.versioned())
-	}
-	s.rest("lambda", "PUT "+concurrency, `{"ReservedConcurrentExecutions": 0}`)
-	body := fmt.Sprintf(`{"Records": [{"Kinesis": {"Data": %q}}]}`, base64.StdEncoding.EncodeToString([]byte(event(d.Round))))
+	body := fmt.Sprintf(`{"Records": [{"Kinesis": {"Data": %q}}]}`, base64.StdEncoding.EncodeToString([]byte(eventLine(d.Round))))
 	r := s.send("lambda", "POST "+functionsPath+d.versioned()+"/invocations?Qualifier=live", http.Header{"X-Amz-Invocation-Type": {"Event"}}, body)
 	if r.status != http.StatusAccepted {
 		s.t.Fatalf("an asynchronous invocation got status %d: %s", r.status, r.body)
 	}
+}
+
+// finishEvents lets the events of all rounds run. A waiting event backs off for up to five minutes, so
+// this advances the clock, and the node must run in process.
+func (d *dataset) finishEvents(s *session) {
+	s.t.Helper()
+	if d.Format < thirdRelease.format {
+		return
+	}
+	s.rest("lambda", "DELETE "+d.concurrencyPath(), "")
+	testenv.EventuallyNoError(s.t, "the function has printed its events", func() error {
+		s.node.clockOffset.Add(int64(5 * time.Minute))
+		time.Sleep(2 * time.Second) // Faster steps could pass the events' maximum age of six hours.
+		log := string(s.aws("logs:FilterLogEvents", `{"logGroupName": "/aws/lambda/%s"}`, d.versioned()))
+		for round := 1; round <= d.Round; round++ {
+			if !strings.Contains(log, eventLine(round)) {
+				return fmt.Errorf("the event of round %d is not in %s", round, log)
+			}
+		}
+		return nil
+	})
 }
 
 func (d *dataset) observeVersions(s *session, seen document) {
