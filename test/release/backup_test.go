@@ -66,7 +66,11 @@ func testReleasedClientBacksUpCompressedData(t *testing.T, r release) {
 		}
 		return err
 	}))
-	if err := released.Run(t, "backup", t.TempDir()).Err(); err == nil || !strings.Contains(err.Error(), "is corrupt") {
+	want := "is corrupt"
+	if r.compresses() {
+		want = "exit code 7" // It asks for objects as they are stored, and gets another message.
+	}
+	if err := released.Run(t, "backup", t.TempDir()).Err(); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("a backup of damaged objects returned %v", err)
 	}
 

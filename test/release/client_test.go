@@ -42,7 +42,9 @@ func testClientAgainstAReleasedNode(t *testing.T, r release) {
 	check(t, err)
 	defer sub.Close()
 
-	checkHandlersDoNotOverlap(ctx, t, c)
+	if r == secondRelease { // Later ones leave the shard with its member for the whole grace period.
+		checkHandlersDoNotOverlap(ctx, t, c)
+	}
 
 	interrupted, interrupt := context.WithTimeout(ctx, 10*time.Millisecond)
 	defer interrupt()
