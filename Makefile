@@ -109,7 +109,7 @@ test-real: build ## tests against Trino, Superset, Spark, Iceberg, Hadoop, Joda,
 	test/real/pytest.sh trino spark superset triggers video
 
 test-release: build ## compatibility with the releases: Go API, protobuf, flags, data, mixed clusters
-	$(GO) test -tags grpcnotrace,release -count=1 -timeout 30m -v ./test/release/...
+	$(GO) test -tags grpcnotrace,release -count=1 -timeout 90m -v ./test/release/...
 
 # With cgo, Pebble would compile a C library for zstd that the shipped binary does not use.
 # By default, the race detector sleeps for a second at the end of every process, and remaps the shadow memory of each

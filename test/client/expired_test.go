@@ -9,11 +9,11 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/clienttest"
-	"github.com/runnel-io/runnel/internal/testkit/testlink"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/stream"
+	"github.com/runnel-io/runnel/test/client/internal/testlink"
 )
 
 type expiries struct {

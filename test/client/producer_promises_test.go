@@ -13,9 +13,9 @@ import (
 	"github.com/runnel-io/runnel/client/clienttest"
 	"github.com/runnel-io/runnel/client/producer"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
-	"github.com/runnel-io/runnel/internal/testkit/testlink"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/stream"
+	"github.com/runnel-io/runnel/test/client/internal/testlink"
 )
 
 // store puts one record and waits until it is stored.

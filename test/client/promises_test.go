@@ -15,12 +15,12 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/clienttest"
-	"github.com/runnel-io/runnel/internal/testkit/testlink"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node/testcluster"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
+	"github.com/runnel-io/runnel/test/client/internal/testlink"
 )
 
 func must(t *testing.T, err error) {
