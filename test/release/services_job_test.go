@@ -32,7 +32,10 @@ func (d *dataset) createWorkflow(s *session) {
 // writeWorkflow runs the job through its trigger, which accepts only the script that was pinned at first.
 func (d *dataset) writeWorkflow(s *session) {
 	run := decode[struct{ RunID string }](s.t, s.aws("glue:StartWorkflowRun", `{"Name": %q}`, d.job())).RunID
-	s.waitForAWS(`"Status":"COMPLETED"`, "glue:GetWorkflowRun", `{"Name": %q, "RunId": %q}`, d.job(), run)
+	// Jobs have a low priority, so a busy machine slows them far more than the nodes.
+	testenv.Within(s.t, 5*testenv.WaitTimeout, "the workflow has completed", func() error {
+		return s.expectAWS(http.StatusOK, `"Status":"COMPLETED"`, "glue:GetWorkflowRun", fmt.Sprintf(`{"Name": %q, "RunId": %q}`, d.job(), run))
+	})
 }
 
 func (d *dataset) observeWorkflow(s *session, seen document) {
