@@ -4,6 +4,7 @@ package release
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -54,6 +55,8 @@ func testReleasedStreamsMove(t *testing.T, r release) {
 	cli.MustRun(t, "cluster", "balance", "off")
 	s = c.connect(1)
 	streams := decode[struct{ StreamNames []string }](t, s.aws("kinesis:ListStreams", "{}")).StreamNames
+	// The shards of a mirror's copy cannot move.
+	streams = slices.DeleteFunc(streams, func(name string) bool { return name == data.mirror() || name == data.standby() })
 	for offset := range 2 { // A shard may be in its first target already.
 		workload.MoveShards(t, c.nodes[0].connect(client.NewKey{}).Client, s.Client, offset, append(streams, data.remote())...)
 		released.waitForProgress()
