@@ -26,6 +26,11 @@ func TestMain(m *testing.M) {
 	if err := clearEnvironment(); err != nil {
 		panic(err)
 	}
+	// Otherwise the first test of "runnel dev" would limit this process to the heap of one node, and the
+	// nodes of all later tests would keep the garbage collector busy.
+	if err := os.Setenv("GOMEMLIMIT", "off"); err != nil {
+		panic(err)
+	}
 	// The first use of package signal creates channels for the whole process. They must not belong to
 	// the bubble of a simulated test.
 	_, stop := signal.NotifyContext(context.Background(), os.Interrupt)
