@@ -22,7 +22,7 @@ func TestAskIsConcurrentAndKeepsTheOrder(t *testing.T) {
 			time.Sleep(d)
 			return d, nil
 		})
-		want := []fanout.Result[time.Duration]{{"3s", 3 * time.Second, nil}, {"down", 0, os.ErrDeadlineExceeded}, {"1s", time.Second, nil}}
+		want := []fanout.Result[time.Duration]{{Node: "3s", Value: 3 * time.Second}, {Node: "down", Err: os.ErrDeadlineExceeded}, {Node: "1s", Value: time.Second}}
 		if !slices.Equal(got, want) || time.Since(began) != 3*time.Second {
 			t.Errorf("after %v: %v", time.Since(began), got)
 		}

@@ -92,7 +92,7 @@ func jobsSimulate(t *testing.T, test func(*testing.T, *jobsWorld), disabled ...i
 		w := &jobsWorld{t: t, work: jobsIdle}
 		defer w.Close()
 		w.must(w.Form(seed, simcluster.Config{Size: 3, DataGroups: 1, Register: func(p *simcluster.Process, c *cluster.Cluster) simcluster.App {
-			n := &jobsNode{Process: p, world: w, index: slices.Index(w.Nodes, p.Node), owner: jobs.Owner{kv.New(c, kv.Config{}), supervise.SQL}}
+			n := &jobsNode{Process: p, world: w, index: slices.Index(w.Nodes, p.Node), owner: jobs.Owner{KV: kv.New(c, kv.Config{}), Service: supervise.SQL}}
 			cfg := supervise.Config{Logger: p.Logger}
 			if slices.Contains(disabled, n.index) {
 				cfg.Disabled = []string{supervise.SQL}

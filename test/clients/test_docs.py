@@ -13,7 +13,6 @@ import subprocess
 import sys
 
 import pytest
-
 from conftest import until
 from iceberg.server import postgres
 from nodes import running
@@ -34,7 +33,7 @@ def block(page, word):
 
 
 def run(*command, **more):
-    done = subprocess.run(command, capture_output=True, text=True, **more)
+    done = subprocess.run(command, check=False, capture_output=True, text=True, **more)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
