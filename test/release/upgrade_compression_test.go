@@ -32,14 +32,6 @@ func (s *session) countBlocks(name string) blockmix.Counts {
 	return workload.CountBlocks(s.t, s.node.GRPC, name, s.node.signWith(s.key))
 }
 
-// defaultForms returns the forms in a stream that was written before and after finalize, with default settings.
-func (u *upgrade) defaultForms() []blockmix.Form {
-	if u.release.compresses() {
-		return []blockmix.Form{blockmix.Fast}
-	}
-	return []blockmix.Form{blockmix.Plain, blockmix.Fast}
-}
-
 // checkNothingIsCompressed runs before finalize, while the release must still be able to read every block.
 func (u *upgrade) checkNothingIsCompressed(data *dataset) {
 	u.t.Helper()
@@ -58,7 +50,7 @@ func (u *upgrade) putEveryForm(data *dataset) {
 	u.step("store compressed blocks")
 	s, name := u.connect(1), data.mixed()
 	data.put(s, name, false)
-	check(u.t, u.countBlocks(name).Want(u.defaultForms()...))
+	check(u.t, u.countBlocks(name).Want(blockmix.Plain, blockmix.Fast)) // in every release, blocks under 2 KiB stay plain
 	data.putEveryForm(s, name)
 }
 
@@ -83,7 +75,7 @@ func (d *dataset) putEveryForm(s *session, name string) {
 func (u *upgrade) checkReleasedClient(data *dataset) {
 	u.t.Helper()
 	u.step("read compressed blocks with the released client")
-	check(u.t, u.countBlocks(loadStream).Want(u.defaultForms()...))
+	check(u.t, u.countBlocks(loadStream).Want(blockmix.Plain, blockmix.Fast))
 	check(u.t, u.countBlocks(data.mixed()).Want(blockmix.Forms...))
 	var want strings.Builder
 	for _, r := range slices.Repeat(data.Records[data.mixed()], 2) {
