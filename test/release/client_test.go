@@ -42,9 +42,11 @@ func testClientAgainstAReleasedNode(t *testing.T, r release) {
 	check(t, err)
 	defer sub.Close()
 
-	if r == secondRelease { // Later ones leave the shard with its member for the whole grace period.
-		checkHandlersDoNotOverlap(ctx, t, c)
+	grace := 3 * time.Second
+	if r == secondRelease { // It takes the shard away before the grace period ends.
+		grace = time.Hour
 	}
+	checkHandlersDoNotOverlap(ctx, t, c, grace)
 
 	interrupted, interrupt := context.WithTimeout(ctx, 10*time.Millisecond)
 	defer interrupt()
@@ -62,13 +64,13 @@ func testClientAgainstAReleasedNode(t *testing.T, r release) {
 }
 
 // checkHandlersDoNotOverlap revokes a shard from a member whose handlers never finish by themselves.
-func checkHandlersDoNotOverlap(ctx context.Context, t *testing.T, c *client.Client) {
+func checkHandlersDoNotOverlap(ctx context.Context, t *testing.T, c *client.Client, grace time.Duration) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var handlers [2]atomic.Pointer[context.Context]
 	finish, ended := make(chan struct{}), make(chan error, 2)
 	join := func(handle func(context.Context, consumer.Record) error) {
-		m, err := consumer.New(c, "s", "g", consumer.WithGrace(time.Hour), consumer.WithSession(5*time.Second))
+		m, err := consumer.New(c, "s", "g", consumer.WithGrace(grace), consumer.WithSession(5*time.Second))
 		check(t, err)
 		go func() { ended <- m.Run(ctx, handle) }()
 	}

@@ -245,25 +245,59 @@ func (d *dataset) writeVersions(s *session) {
 	}
 }
 
-// finishEvents lets the events of all rounds run. A waiting event backs off for up to five minutes, so
-// this advances the clock, and the node must run in process.
+// longestEventBackoff is how long an event that waits for concurrency can pause between attempts.
+const longestEventBackoff = 5 * time.Minute
+
+// finishEvents lets the events of all rounds run. It advances the clock past their backoff, so the node must run in
+// process.
 func (d *dataset) finishEvents(s *session) {
 	s.t.Helper()
-	if d.Format < thirdRelease.format {
-		return
-	}
-	s.rest("lambda", "DELETE "+d.concurrencyPath(), "")
+	d.allowEvents(s)
 	testenv.EventuallyNoError(s.t, "the function has printed its events", func() error {
-		s.node.clockOffset.Add(int64(5 * time.Minute))
-		time.Sleep(2 * time.Second) // Faster steps could pass the events' maximum age of six hours.
-		log := string(s.aws("logs:FilterLogEvents", `{"logGroupName": "/aws/lambda/%s"}`, d.versioned()))
-		for round := 1; round <= d.Round; round++ {
-			if !strings.Contains(log, eventLine(round)) {
-				return fmt.Errorf("the event of round %d is not in %s", round, log)
-			}
+		err := d.checkEventsRan(s)
+		if err != nil {
+			s.node.clockOffset.Add(int64(longestEventBackoff))
+			time.Sleep(2 * time.Second) // Faster steps could pass the events' maximum age of six hours.
 		}
-		return nil
+		return err
 	})
+}
+
+// finishEvents lets the events of all datasets run, and waits out their backoff in real time.
+func (u *upgrade) finishEvents(node int) {
+	u.step("run the waiting events")
+	s := u.connect(node)
+	for _, data := range u.datasets {
+		data.allowEvents(s)
+	}
+	for _, data := range u.datasets {
+		testenv.Within(u.t, longestEventBackoff+testenv.WaitTimeout, data.versioned()+" has printed its events", func() error {
+			time.Sleep(time.Second)
+			return data.checkEventsRan(s)
+		})
+	}
+}
+
+func (d *dataset) hasEvents() bool { return d.Format >= thirdRelease.format }
+
+func (d *dataset) allowEvents(s *session) {
+	if d.hasEvents() {
+		s.rest("lambda", "DELETE "+d.concurrencyPath(), "")
+	}
+}
+
+func (d *dataset) checkEventsRan(s *session) error {
+	if !d.hasEvents() {
+		return nil
+	}
+	// The call fails until the function's first output has created the log group.
+	_, log := s.tryAWS("logs:FilterLogEvents", `{"logGroupName": "/aws/lambda/%s"}`, d.versioned())
+	for round := 1; round <= d.Round; round++ {
+		if !strings.Contains(log, eventLine(round)) {
+			return fmt.Errorf("the event of round %d is not in %s", round, log)
+		}
+	}
+	return nil
 }
 
 func (d *dataset) observeVersions(s *session, seen document) {

@@ -137,6 +137,7 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	for _, data := range flushed {
 		data.waitAllDelivered(u.connect(0))
 	}
+	u.finishEvents(0)
 	for _, n := range u.nodes {
 		n.Stop()
 	}
