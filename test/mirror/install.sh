@@ -23,5 +23,5 @@ if ! cmp -s test/clients/flink/pom.xml "$to/flink/pom.xml"; then
 fi
 javac -J-XX:TieredStopAtLevel=1 -proc:none -cp "$to/flink/*" -d "$to/flink" test/mirror/flink/Main.java
 if ! compgen -G 'bin/release/f15e0d6*/runnel' >/dev/null; then
-	RUNNEL_FULL=1 go test -tags grpcnotrace,release -count=1 -timeout 30m -run '^TestPrepare$' ./test/release
+	RUNNEL_FULL=1 go test -tags grpcnotrace,release -count=1 -timeout 30m -run '^TestPrepare$/f15e0d6' ./test/release
 fi

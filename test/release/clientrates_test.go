@@ -14,8 +14,9 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/processes"
 )
 
-// BenchmarkClientRates compares the Go client of the working tree with that of the last release. Both
-// take turns on one node of the working tree. It then lets two equal producers share a throttled shard.
+// BenchmarkClientRates compares the Go client of the working tree with that of the second release, the
+// baseline in docs/benchmarks.md. Both take turns on one node of the working tree. It then lets two equal producers
+// share a throttled shard.
 //
 //	go test -tags grpcnotrace,release -run '^$' -bench ClientRates ./test/release
 func BenchmarkClientRates(b *testing.B) {
@@ -23,7 +24,7 @@ func BenchmarkClientRates(b *testing.B) {
 		b.Fatalf("-rates.rounds must be at least 1, got %d", *rateRounds)
 	}
 	server := currentProgram(b)
-	clients := [2]processes.Program{clientLoad(b, lastRelease.source(b)), clientLoad(b, root)}
+	clients := [2]processes.Program{clientLoad(b, secondRelease.source(b)), clientLoad(b, root)}
 	for b.Loop() {
 		table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, "\nmedian records/s\treleased\tcurrent\tmedian ratio\tof the client's CPU time per record\tratio in each round")

@@ -25,13 +25,15 @@ import (
 // that RUNNEL_BINARY is set, and no test needs to download a release's modules.
 func TestPrepare(t *testing.T) {
 	for _, r := range checkedReleases() {
-		r.program(t).MustRun(t, "version")
-		r.reader(t)
-		// TestGoAPI also loads packages that the binary does not import.
-		download := exec.Command("go", "-C", r.source(t), "mod", "download")
-		if out, err := download.CombinedOutput(); err != nil {
-			t.Fatalf("download the modules of %s: %v\n%s", r.commit, err, out)
-		}
+		t.Run(r.String(), func(t *testing.T) {
+			r.program(t).MustRun(t, "version")
+			r.reader(t)
+			// TestGoAPI also loads packages that the binary does not import.
+			download := exec.Command("go", "-C", r.source(t), "mod", "download")
+			if out, err := download.CombinedOutput(); err != nil {
+				t.Fatalf("download the modules of %s: %v\n%s", r.commit, err, out)
+			}
+		})
 	}
 }
 
