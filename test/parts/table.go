@@ -234,12 +234,12 @@ var parts = []part{
 	{
 		name: "real-spark", about: "Spark, Iceberg and Hadoop",
 		command: "test/real/spark/install.sh; " + realGo + "; test/real/pytest.sh spark", packages: []string{"test/real/spark"},
-		server: []string{"delivery", "catalog", "bucket", "crawler", "query"}, files: append(realFiles(), "connectors/spark", "connectors/glue"),
+		server: []string{"delivery", "catalog", "bucket", "crawler", "query", "mirror"}, files: append(realFiles(), "connectors/spark", "connectors/glue"),
 	},
 	{
 		name: "real-jobs", about: "batch jobs on local Spark and on a Spark cluster",
 		command: "test/real/jobs/install.sh; test/real/pytest.sh jobs",
-		server:  []string{"batch", "function", "delivery", "catalog", "bucket", "crawler"},
+		server:  []string{"batch", "function", "delivery", "catalog", "bucket", "crawler", "query", "stack", "param"},
 		files:   append(realFiles("jobs", "spark"), "connectors/glue", "connectors/spark", "examples"),
 	},
 	{
