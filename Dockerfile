@@ -1,6 +1,6 @@
 # docker build -t runnel --build-arg VERSION="$(git describe --tags --always)" .
 #
-# GO_IMAGE is an image with Go, a shell and grep. Nothing but the Go module proxy is asked for anything.
+# GO_IMAGE is an image with Go and a shell. Nothing but the Go module proxy is asked for anything.
 ARG GO_IMAGE=golang:1.26
 FROM ${GO_IMAGE} AS build
 ARG GOPROXY
