@@ -179,9 +179,15 @@ test("a Redshift script runs in a warehouse, and its rows become a map and a lin
 
     await press(page, "Preview site");
     await expect(page.getByText(/^3 rows/)).toBeVisible();
+    // A busy browser reports sizes late, so the map must have the right width without that report.
+    await page.evaluate(() => void (ResizeObserver.prototype.observe = () => {}));
     await press(page, "Map");
     await page.getByLabel("Split by").selectOption("name");
     await expect(page.locator(".query-map-land path")).toHaveAttribute("d", /^M/);
+    await expect(page.locator(".query-map line[x2]").first()).toHaveAttribute(
+      "x2",
+      await page.locator(".query-map").evaluate((map) => String(map.clientWidth)),
+    );
     await page.locator(".query-map-dots").last().hover({ force: true });
     await expect(page.getByRole("tooltip")).toContainText("Oslo");
     await expectAccessible(page);

@@ -73,7 +73,9 @@ export function MapPlot({ label, columns, points: { places, groups }, height }: 
   const outlines = useQuery(loadOutlines, []);
   useLayoutEffect(() => {
     const element = host.current!;
-    const observer = new ResizeObserver(() => setWidth(element.clientWidth || 1));
+    const measure = () => setWidth(element.clientWidth || 1);
+    measure(); // The observer first reports in the next frame, which would move the points.
+    const observer = new ResizeObserver(measure);
     observer.observe(element);
     return () => observer.disconnect();
   }, []);
