@@ -4,9 +4,13 @@ import { launchOptions } from "./tests/support/chromium";
 const ci = Boolean(process.env.CI);
 const wait = 20_000;
 
+// These pages of other services than streams do not fit the budget of .ci/run. The long suite tests them.
+const slow = "{functions,heart-rates,jobs,shop-metrics,sql,stacks,video}.spec.ts";
+
 export default defineConfig({
   testDir: "tests",
   testMatch: process.env.RUNNEL_CONSOLE_BENCH ? "*.bench.ts" : "*.spec.ts",
+  testIgnore: process.env.RUNNEL_CONSOLE_SHORT ? slow : [],
   workers: 1,
   forbidOnly: ci,
   maxFailures: ci ? 3 : 0,

@@ -83,10 +83,10 @@ run_suite() {
 	python)
 		# These files and tests do not fit the budget of .ci/run.
 		[ -n "${RUNNEL_FULL:-}" ] || long=(
-			--ignore="$here"/test_{alarms,events,lambda_releases,video_recovery}.py
-			--deselect="$here"/{test_docs.py::test_s3,test_examples.py::test_{heart_rates,sensors}}
-			--deselect="$here"/test_job_commands.py::test_aws_cli
-			--deselect="$here"/test_data_pipeline.py::test_{a_restored_pipeline,deactivation,the_aws_cli}
+			--ignore="$here"/test_{alarms,data_pipeline,events,job_commands,lambda_releases,video_{commands,playback,recovery},workflows}.py
+			--deselect="$here"/{test_docs.py::test_s3,test_examples.py::test_{cameras,heart_rates,sensors}}
+			--deselect="$here"/test_{crawlers,lambda}.py::test_three_nodes_and_a_restore
+			--deselect="$here"/{test_glue.py::test_more_partitions,test_warehouse.py::test_scripts}
 		)
 		step "boto3 and the AWS CLI, nodes: 3" pytest "$here" --ignore="$here"/{athena,events,kcl,queues} "${long[@]}" --nodes 3
 		[ -n "${RUNNEL_FULL:-}" ] || return 0

@@ -182,6 +182,10 @@ var parts = []part{
 	},
 
 	{
+		name: "console", about: "every page of the web console in Chromium",
+		command: ".ci/isolated make -o build test-console", server: everyService, files: []string{"console", "examples"},
+	},
+	{
 		name: "clients-python", about: "boto3 and the AWS CLI on one node and three",
 		command: "RUNNEL_FULL=1 test/clients/run.sh bin/runnel python", server: everyService,
 		files: []string{"test/clients", "test/drift", "examples", "docs", "README.md"},
