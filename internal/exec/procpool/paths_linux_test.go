@@ -57,6 +57,7 @@ func TestLambdaPaths(t *testing.T) {
 
 func TestInterpreterInTmp(t *testing.T) {
 	needViews(t)
+	needProgram(t, "python3")
 	dir := dirInTmp(t)
 	if out, err := exec.Command("python3", "-m", "venv", "--without-pip", dir+"/v1").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

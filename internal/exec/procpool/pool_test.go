@@ -98,12 +98,17 @@ func (a archive) DiskBytes() (n int64) {
 
 func (a archive) Unpack(_ context.Context, dir string) error { return os.CopyFS(dir, fstest.MapFS(a)) }
 
+func needProgram(t testing.TB, program string) {
+	t.Helper()
+	if _, err := exec.LookPath(program); err != nil {
+		testenv.Missing(t, program, "install it on PATH")
+	}
+}
+
 // function takes pairs of file names and contents.
 func (x *fixture) function(runtime string, files ...string) *Function {
 	if program := map[string]string{python: "python3", nodejs: "node"}[runtime]; program != "" {
-		if _, err := exec.LookPath(program); err != nil {
-			testenv.Missing(x.t, program, "install it on PATH")
-		}
+		needProgram(x.t, program)
 	}
 	code := archive{}
 	for file := range slices.Chunk(files, 2) {
