@@ -65,6 +65,7 @@ func start(t *testing.T, nodes int) *harness {
 	var envs sync.Map
 	configure := func(cfg *node.Config) {
 		cfg.Auth, cfg.Keys, cfg.Delivery.Place.Dir, cfg.Functions.Enabled = auth.Strict, ring, dir, true
+		cfg.Functions.Runtimes = []string{"python*=false"} // no function runs, so the tests need no Python
 		cfg.Applications.Unkept.Accepted, cfg.Applications.Messaging.SQS, cfg.Applications.Messaging.SNS = unkept.Names(), at, at
 		cfg.Delivery.Buckets = func(name, _ string) (destination.Store, error) { return destination.Under(files, name), nil }
 		cfg.Services = append(cfg.Services, func(env *service.Env) service.Service {
