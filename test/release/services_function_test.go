@@ -263,19 +263,15 @@ func (d *dataset) finishEvents(s *session) {
 	})
 }
 
-// finishEvents lets the events of all datasets run, and waits out their backoff in real time.
+// finishEvents lets the events of all rounds run, and waits out their backoff in real time.
 func (u *upgrade) finishEvents(node int) {
 	u.step("run the waiting events")
-	s := u.connect(node)
-	for _, data := range u.datasets {
-		data.allowEvents(s)
-	}
-	for _, data := range u.datasets {
-		testenv.Within(u.t, longestEventBackoff+testenv.WaitTimeout, data.versioned()+" has printed its events", func() error {
-			time.Sleep(time.Second)
-			return data.checkEventsRan(s)
-		})
-	}
+	data, s := u.datasets[0], u.connect(node) // only the first dataset has services
+	data.allowEvents(s)
+	testenv.Within(u.t, longestEventBackoff+testenv.WaitTimeout, "the function has printed its events", func() error {
+		time.Sleep(time.Second)
+		return data.checkEventsRan(s)
+	})
 }
 
 func (d *dataset) hasEvents() bool { return d.Format >= thirdRelease.format }
