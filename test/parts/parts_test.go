@@ -157,6 +157,9 @@ func TestChangedFiles(t *testing.T) {
 }
 
 func TestFailedPartStopsNoOther(t *testing.T) {
+	if _, err := output(".", "sh", "-c", "command -v bash"); err != nil {
+		t.Skip("needs bash")
+	}
 	t.Setenv("RUNNEL_SEED", "")
 	logs := t.TempDir()
 	var out strings.Builder
