@@ -2,12 +2,17 @@ package restore_test
 
 import (
 	"bytes"
+	"crypto/rand"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/backup"
+	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
 
@@ -57,6 +62,38 @@ func TestBackupsHaveNoSecrets(t *testing.T) {
 		}
 		if err := got.Whole(); err == nil || !strings.Contains(err.Error(), "Password") {
 			t.Errorf("restored: %v", err)
+		}
+	})
+}
+
+// The records of a direct-put delivery stream leave the disk some minutes after their delivery. A backup
+// that lacks them is not damaged.
+func TestBackupAfterDeliveredRecordsAreRemoved(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		configure, lines := bucketsIn(t)
+		original := start(t, 1, "", configure)
+		createDelivery(t, original.client, "clicks", "lake")
+		putLine(t, original.client, "clicks", "before")
+		testenv.Eventually(t, "the first delivery", func() bool { return len(lines()) == 1 })
+		time.Sleep(15 * time.Minute)
+
+		place := backup.Dir(t.TempDir())
+		manifest := original.backup(t, place)
+		original.stop(t)
+		_, err := restore.Verify(t.Context(), restore.Config{From: place, Manifest: manifest, Random: rand.Reader, Now: time.Now})
+		check(t, err)
+		dir, res := restored(t, place, manifest)
+		if res.Records != 0 {
+			t.Fatalf("the backup still has %d delivered records", res.Records)
+		}
+
+		c := start(t, 1, dir, configure).client
+		check(t, c.ResumeDelivery(t.Context(), "clicks"))
+		putLine(t, c, "clicks", "later")
+		testenv.Eventually(t, "the second delivery", func() bool { return len(lines()) > 1 })
+		if got := lines(); !slices.Equal(got, []string{"before", "later"}) {
+			t.Errorf("delivered %q", got)
 		}
 	})
 }

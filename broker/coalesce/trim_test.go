@@ -137,6 +137,9 @@ func (r *trimRig) wantBlocks(when string, want int) {
 	if got := r.blocks(); got != want {
 		r.Fatalf("%s: %d blocks on disk, want %d", when, got, want)
 	}
+	if found := r.findings(noRows); len(found) > 0 {
+		r.Fatalf("%s: an inspection reports %q", when, found)
+	}
 }
 
 const day = 24 * time.Hour

@@ -12,7 +12,10 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-const hour = msPerHour
+const (
+	msPerHour = 3_600_000
+	hour      = msPerHour
+)
 
 func TestRecordsComeBackInOrder(t *testing.T) {
 	for name, cache := range map[string]int64{"from the cache": 1 << 20, "from the store": 0} {

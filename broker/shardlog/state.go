@@ -25,5 +25,3 @@ const (
 	ClassLong = shardstate.ClassLong
 	ClassRead = shardstate.ClassRead
 )
-
-const msPerHour = 3_600_000

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/runnel-io/runnel/broker/internal/runindex"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -108,13 +109,10 @@ func (m *Machine) expired(seg *segment, holds []holding, crowded bool) bool {
 // read and are.
 func keptMs(s ShardLife, crowded bool) int64 {
 	if s.UntilRead && crowded {
-		return min(s.RetentionMs(), unreadMs)
+		return min(s.RetentionMs(), shardstate.UnreadMs)
 	}
 	return s.RetentionMs()
 }
-
-// unreadMs is how long records that nobody has read stay even if there is no room for them.
-const unreadMs = 24 * msPerHour
 
 // removeSegment deletes a segment's blocks and rows. If it was the current one
 // of its class, the next append begins a new one: no block may ever be written

@@ -3,6 +3,7 @@ package shardkind
 import (
 	"fmt"
 
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster/kind"
@@ -189,15 +190,30 @@ func (c *checker) checkComplete(s *shard) {
 		return
 	}
 	where := fmt.Sprintf("%s of %s", s.found.Shard, s.found.Stream)
-	horizonMs := s.state.HorizonMs(c.machine.GroupTimeMs())
-	switch evicted := c.evicted[s.state.ID.Stream]; {
-	case s.state.LastArrivalMs <= horizonMs: // every record may have been trimmed
-	case s.state.LastPosition <= evicted: // or evicted
-	case s.firstFound > evicted && s.firstFound == s.state.FirstPosition && s.firstFoundMs > horizonMs && s.found.Records != s.state.Records:
+	horizonMs, removed, err := c.removable(s.state)
+	switch {
+	case err != nil:
+		c.Report(kind.BadRow, where, "%v", err)
+	case s.state.LastArrivalMs <= horizonMs || s.state.LastPosition <= removed: // every record may be gone
+	case s.firstFound > removed && s.firstFound == s.state.FirstPosition && s.firstFoundMs > horizonMs && s.found.Records != s.state.Records:
 		c.Report(kind.MissingRecords, where, "only %d of its %d records were found", s.found.Records, s.state.Records)
 	case s.found.Records > 0 && s.lastFound != s.state.LastPosition:
 		c.Report(kind.MissingRecords, where, "its last record should be at position %d, but the newest found is at %d", s.state.LastPosition, s.lastFound)
 	case s.found.Records == 0:
 		c.Report(kind.MissingRecords, where, "none of its %d records were found", s.state.Records)
 	}
+}
+
+// removable returns the arrival time and the position up to which a healthy group may have removed a
+// shard's records. It must cover every rule by which shardlog removes blocks: a restore rejects a
+// backup in which the checker finds records missing.
+func (c *checker) removable(s shardlog.ShardState) (horizonMs int64, last stream.Position, err error) {
+	nowMs := c.machine.GroupTimeMs()
+	horizonMs, last = s.HorizonMs(nowMs), c.evicted[s.ID.Stream]
+	if !s.UntilRead {
+		return horizonMs, last, nil
+	}
+	// Only its delivery stream reads such a shard, and that checkpoint never moves back.
+	unread, err := c.machine.Readers().Before(s.ID)
+	return max(horizonMs, nowMs-shardstate.UnreadMs), max(last, max(unread, 1)-1), err
 }

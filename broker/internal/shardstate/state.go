@@ -119,4 +119,7 @@ func (s ShardLife) RetentionMs() int64 { return int64(s.RetentionHours) * msPerH
 // HorizonMs is the arrival before which a record is hidden at time nowMs.
 func (s ShardLife) HorizonMs(nowMs int64) int64 { return max(nowMs-s.RetentionMs(), s.FloorMs) }
 
+// UnreadMs is how long the unread records of an UntilRead shard stay even if there is no room for them.
+const UnreadMs = 24 * msPerHour
+
 const msPerHour = 3_600_000
