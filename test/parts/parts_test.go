@@ -113,6 +113,7 @@ func TestAffected(t *testing.T) {
 		{"broker/metadata/commandtable.go", "releases", "drift"},
 		{"broker/shardlog/command.go", "releases", "drift"},
 		{"kv/command.go", "releases", "drift"},
+		{"kv/command.go", "upgrades", "drift"},
 		{"proto/node/v1/raft.proto", "releases", "drift"},
 		{"test/release/testdata/7b90a02/api.txt", "releases", "cluster"},
 		{"storage/tables_test.go", "full-storage race-storage fuzz-streams planted-1 planted-2", "*"},

@@ -176,8 +176,14 @@ var parts = []part{
 		packages: []string{"test/scale"},
 	},
 	{
-		name: "releases", about: "builds of every release: mixed clusters, rollbacks, CI's stored lists, and an upgrade to the next format",
-		command:  `RUNNEL_FULL=1 GOFLAGS="$GOFLAGS -skip=TestWriteFixture" .ci/unskipped make -o build test-release`,
+		name: "releases", about: "builds of every release: their data, clients and commands, mixed clusters, and CI's stored lists",
+		command:  `RUNNEL_FULL=1 GOFLAGS="$GOFLAGS -skip=TestWriteFixture|TestRollingUpgrade" .ci/unskipped make -o build test-release`,
+		packages: []string{"test/release"}, server: everyService, files: []string{"proto"},
+	},
+	{
+		// An upgrade reads back all that its constant load has put, so it takes far longer on a crowded machine.
+		name: "upgrades", about: "a rolling upgrade and a rollback from every release, and an upgrade to the next format",
+		command:  `RUNNEL_FULL=1 GOFLAGS="$GOFLAGS -run=TestRollingUpgrade -parallel=2" .ci/unskipped make -o build test-release`,
 		packages: []string{"test/release"}, server: everyService, files: []string{"proto"},
 	},
 
