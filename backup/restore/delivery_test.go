@@ -2,14 +2,12 @@ package restore_test
 
 import (
 	"bytes"
-	"crypto/rand"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/backup"
-	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
@@ -81,7 +79,7 @@ func TestBackupAfterDeliveredRecordsAreRemoved(t *testing.T) {
 		place := backup.Dir(t.TempDir())
 		manifest := original.backup(t, place)
 		original.stop(t)
-		_, err := restore.Verify(t.Context(), restore.Config{From: place, Manifest: manifest, Random: rand.Reader, Now: time.Now})
+		_, err := verify(t, place, manifest)
 		check(t, err)
 		dir, res := restored(t, place, manifest)
 		if res.Records != 0 {

@@ -98,7 +98,13 @@ func (b *building) restoreGroup(ctx context.Context, g *dataGroup) error {
 	}
 	for i, segments := range passes(g.listed.Segments) {
 		err := b.ingest(fmt.Sprintf("restore-%d-segments-%d", g.id, i), func(t *storage.Tables) error {
-			return b.segmentRows(ctx, b.store, g, segments, t.Set)
+			rows := rowOrder{spans: []storage.Span{g.bulk}}
+			for _, s := range segments {
+				if err := b.segmentRows(ctx, b.store, g, s, &rows, t.Set); err != nil {
+					return err
+				}
+			}
+			return nil
 		})
 		if err != nil {
 			return err
@@ -154,28 +160,25 @@ func (b *building) stateRows(ctx context.Context, g *dataGroup, each func(k, v [
 	return nil
 }
 
-// segmentRows checks the rows of one pass over segments and passes on those that a
-// restore keeps. state must hold the group's other rows.
-func (b *building) segmentRows(ctx context.Context, state storage.Reader, g *dataGroup, segments []backup.Segment, each func(k, v []byte) error) error {
-	rows := rowOrder{spans: []storage.Span{g.bulk}}
-	for _, s := range segments {
-		filter := g.kind.Segments.Filter(state, g.id, kind.SegmentID{Class: s.Class, Segment: s.Segment})
-		err := b.pieces(ctx, s.Pieces, func(k, v []byte) error {
-			keep, err := filter(k, v)
-			if errors.Is(err, kind.ErrBadRow) {
-				return fmt.Errorf("%w: %w", backup.ErrDamaged, err)
-			}
-			if err != nil || !keep {
-				return err
-			}
-			if err := rows.check(k); err != nil {
-				return err
-			}
-			return each(k, v)
-		})
-		if err != nil {
-			return fmt.Errorf("segment %d of class %d: %w", s.Segment, s.Class, err)
+// segmentRows checks the rows of one increment of a segment and passes on those that a restore keeps.
+// rows belongs to the increment's pass, and state must hold the group's other rows.
+func (b *building) segmentRows(ctx context.Context, state storage.Reader, g *dataGroup, s backup.Segment, rows *rowOrder, each func(k, v []byte) error) error {
+	filter := g.kind.Segments.Filter(state, g.id, kind.SegmentID{Class: s.Class, Segment: s.Segment})
+	err := b.pieces(ctx, s.Pieces, func(k, v []byte) error {
+		keep, err := filter(k, v)
+		if errors.Is(err, kind.ErrBadRow) {
+			return fmt.Errorf("%w: %w", backup.ErrDamaged, err)
 		}
+		if err != nil || !keep {
+			return err
+		}
+		if err := rows.check(k); err != nil {
+			return err
+		}
+		return each(k, v)
+	})
+	if err != nil {
+		return fmt.Errorf("segment %d of class %d: %w", s.Segment, s.Class, err)
 	}
 	return nil
 }

@@ -41,12 +41,7 @@ func Verify(ctx context.Context, cfg Config) (Result, error) {
 // allBulkRows reads the bulk rows of all groups, which a dry run has not stored.
 func (b *building) allBulkRows(ctx context.Context, store storage.Reader, each func(k, v []byte) error) error {
 	for _, g := range b.groups {
-		var err error
-		for _, segments := range passes(g.listed.Segments) {
-			if err = b.segmentRows(ctx, store, g, segments, each); err != nil {
-				break
-			}
-		}
+		err := b.rowsBySegment(ctx, store, g, each)
 		if err == nil {
 			err = b.pieces(ctx, g.skipped, func(k, v []byte) error {
 				if !g.bulk.Has(k) {
@@ -57,6 +52,24 @@ func (b *building) allBulkRows(ctx context.Context, store storage.Reader, each f
 		}
 		if err != nil {
 			return fmt.Errorf("group %d: %w", g.id, err)
+		}
+	}
+	return nil
+}
+
+// rowsBySegment reads all increments of a segment before the next segment, because the inspection expects
+// a stream's positions to rise. It still checks the order of keys within each pass that a restore would make.
+func (b *building) rowsBySegment(ctx context.Context, store storage.Reader, g *dataGroup, each func(k, v []byte) error) error {
+	var orders []rowOrder // by pass
+	for _, s := range g.listed.Segments {
+		for pass, pieces := range s.Increments() {
+			if pass == len(orders) {
+				orders = append(orders, rowOrder{spans: []storage.Span{g.bulk}})
+			}
+			s.Pieces = pieces
+			if err := b.segmentRows(ctx, store, g, s, &orders[pass], each); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

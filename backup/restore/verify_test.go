@@ -9,12 +9,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
+	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage/key"
 )
 
@@ -99,6 +101,36 @@ func TestVerifyNamesEveryCorruptFile(t *testing.T) {
 			if !errors.Is(err, backup.ErrDamaged) || !strings.Contains(err.Error(), filepath.Base(file)) {
 				t.Errorf("%s is not named in %v", file, err)
 			}
+		}
+	})
+}
+
+// A segment that was open during one backup has two increments in the next. The second one precedes the
+// records of the following segment.
+func TestVerifyAcceptsIncrementsOfAnEarlierSegment(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		var ahead atomic.Int64
+		c := start(t, 1, "", func(cfg *node.Config) {
+			began := time.Now()
+			elapsed := func() time.Duration { return time.Since(began) + time.Duration(ahead.Load()) }
+			cfg.Broker = cfg.Broker.WithClock(func() time.Time { return began.Add(elapsed()) }, elapsed)
+		})
+		l, to := newLedger(), backup.Dir(t.TempDir())
+		c.create(t, "s", 2)
+		check(t, c.put(t.Context(), l, "s", "first", 100, 10<<10))
+		c.backup(t, to)
+		check(t, c.put(t.Context(), l, "s", "second", 10, 100))
+		ahead.Store(int64(3 * time.Hour))
+		check(t, c.put(t.Context(), l, "s", "third", 10, 100))
+		m := c.backup(t, to)
+		if segments := m.Groups[1].Segments; len(segments) != 2 || len(segments[0].Increments()) != 2 {
+			t.Fatalf("want two segments, the first with two increments; got %+v", segments)
+		}
+
+		res, err := verify(t, to, m)
+		if err != nil || res.Records != 120 {
+			t.Errorf("verified %d of 120 records: %v", res.Records, err)
 		}
 	})
 }

@@ -27,7 +27,8 @@ type Inspection struct {
 // Checker checks the rows of one group.
 type Checker interface {
 	// Row is called for each row in the machine's Spans. Bulk rows arrive in key
-	// order, and so do the others. k and v are valid only during the call.
+	// order, and so do the others, except that a segment's rows may come in several
+	// ascending parts, the oldest first. k and v are valid only during the call.
 	Row(k, v []byte)
 	// Finish is called after the last row. It reports what is missing.
 	Finish() Contents

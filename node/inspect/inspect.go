@@ -24,8 +24,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Progress is told how many bytes are checked and about how many there are; may be nil.
 	Progress func(done, total int64)
-	// Bulk, if not nil, supplies bulk rows that the store does not hold, in key order
-	// within each group. They are checked as if it did. This lets a backup be verified
+	// Bulk, if not nil, supplies bulk rows that the store does not hold, in the order that
+	// [kind.Checker] needs. They are checked as if it did. This lets a backup be verified
 	// without space for its bulk data. An error from Bulk ends the inspection.
 	Bulk func(store storage.Reader, each func(k, v []byte) error) error
 }
