@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 const root = "../.."
@@ -141,7 +143,7 @@ func TestChangedFiles(t *testing.T) {
 		git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm first &&
 		echo 4 >edited && git mv moved 'moved here' && touch new ignored`
 	if _, err := output(dir, "sh", "-c", "command -v git"); err != nil {
-		t.Skip("needs git")
+		testenv.Missing(t, "git", "install it on PATH")
 	}
 	if _, err := output(dir, "sh", "-c", script); err != nil {
 		t.Fatal(err)
@@ -159,7 +161,7 @@ func TestChangedFiles(t *testing.T) {
 
 func TestFailedPartStopsNoOther(t *testing.T) {
 	if _, err := output(".", "sh", "-c", "command -v bash"); err != nil {
-		t.Skip("needs bash")
+		testenv.Missing(t, "bash", "install it on PATH")
 	}
 	t.Setenv("RUNNEL_SEED", "")
 	logs := t.TempDir()
