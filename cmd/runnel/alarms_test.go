@@ -97,7 +97,10 @@ func wantInStatus(t *testing.T, c health.Condition, times int) {
 	}
 	v := clusterNow(t)
 	inAlarms := 0 // scripts wait for an empty list, which no user may prevent
-	if slices.Contains([]health.Kind{health.DiskFull, health.Damage, health.RecordsLost, health.TierObjectMissing, health.ServiceFailed, health.MemoryShort}, c.Kind) {
+	if slices.Contains([]health.Kind{
+		health.DiskFull, health.Damage, health.RecordsLost, health.TierObjectMissing, health.ServiceFailed, health.MemoryShort,
+		health.ReplicaRolledBack, health.BucketsUnshared, health.PeerLink, health.SlowNode, health.SettingDiffers,
+	}, c.Kind) {
 		inAlarms = times
 	}
 	if v.Alarms == nil || len(v.Alarms) != inAlarms || inAlarms > 0 && !strings.HasSuffix(v.Alarms[0], alarm) {

@@ -212,6 +212,37 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps refusing producers or consumers for lack of memory. Run 'runnel cluster status'."
 
+      - alert: RunnelReplicaRolledBack
+        expr: runnel_health_conditions{kind="replica_rolled_back"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} lacks log entries that it has acknowledged, as after a disk snapshot. Run 'runnel cluster status'."
+
+      - alert: RunnelBucketsUnshared
+        expr: max by (kind) (runnel_health_conditions{kind="buckets_unshared"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The nodes do not share the directory of --delivery-to, so delivery waits and queries fail. Run 'runnel cluster status'."
+
+      - alert: RunnelPeerLink
+        expr: max by (kind) (runnel_health_conditions{kind="peer_link"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A node cannot reach another node's peer port. Run 'runnel cluster status'."
+
+      - alert: RunnelSlowNode
+        expr: max by (kind) (runnel_health_conditions{kind="slow_node"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A node's disk or links are much slower than those of its peers. Run 'runnel cluster status'."
+
+      - alert: RunnelSettingDiffers
+        expr: max by (kind) (runnel_health_conditions{kind="setting_differs"}) > 0
+        for: 15m # a rolling change takes a while
+        labels: {severity: warning}
+        annotations:
+          summary: "A setting that must be equal on all nodes is not. Run 'runnel cluster status'."
+
       - alert: RunnelStorageCap
         expr: max by (kind) (runnel_health_conditions{kind="storage_cap"}) > 0
         for: 5m

@@ -266,6 +266,11 @@ tests:
       - {series: 'runnel_health_conditions{kind="tier_object_missing", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="service_failed", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="memory_short", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="replica_rolled_back", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="buckets_unshared", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="peer_link", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="slow_node", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="setting_differs", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="storage_cap", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="expired_unread", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="paused_by_restore", instance="a"}', values: "2x70"}
@@ -314,6 +319,31 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kind: memory_short, instance: a}
             exp_annotations: {summary: "a keeps refusing producers or consumers for lack of memory. Run 'runnel cluster status'."}
+      - alertname: RunnelReplicaRolledBack
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: critical, kind: replica_rolled_back, instance: a}
+            exp_annotations: {summary: "a lacks log entries that it has acknowledged, as after a disk snapshot. Run 'runnel cluster status'."}
+      - alertname: RunnelBucketsUnshared
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: buckets_unshared}
+            exp_annotations: {summary: "The nodes do not share the directory of --delivery-to, so delivery waits and queries fail. Run 'runnel cluster status'."}
+      - alertname: RunnelPeerLink
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: peer_link}
+            exp_annotations: {summary: "A node cannot reach another node's peer port. Run 'runnel cluster status'."}
+      - alertname: RunnelSlowNode
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: slow_node}
+            exp_annotations: {summary: "A node's disk or links are much slower than those of its peers. Run 'runnel cluster status'."}
+      - alertname: RunnelSettingDiffers
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: setting_differs}
+            exp_annotations: {summary: "A setting that must be equal on all nodes is not. Run 'runnel cluster status'."}
       - alertname: RunnelStorageCap
         eval_time: 65m
         exp_alerts:

@@ -19,9 +19,19 @@ const (
 	ServiceFailed Kind = "service_failed"
 	// MemoryShort means that this node keeps refusing puts, reads or subscriptions for lack of memory.
 	MemoryShort Kind = "memory_short"
+	// PeerLink means that one node cannot call another directly.
+	PeerLink Kind = "peer_link"
+	// SlowNode means that a node's disk or links are much slower than those of its peers.
+	SlowNode Kind = "slow_node"
+	// SettingDiffers means that a setting which must be equal on all nodes is not.
+	SettingDiffers Kind = "setting_differs"
+	// BucketsUnshared means that the nodes do not see the same directory of buckets.
+	BucketsUnshared Kind = "buckets_unshared"
+	// ReplicaRolledBack means that a replica lacks log entries that it has acknowledged.
+	ReplicaRolledBack Kind = "replica_rolled_back"
 	// StorageCap means that a stream or an account has reached its cap of stored bytes.
 	StorageCap Kind = "storage_cap"
-	// ExpiredUnread means that a cap has recently expired records that a reader had not finished.
+	// ExpiredUnread means that records have expired before a reader had finished them.
 	ExpiredUnread Kind = "expired_unread"
 	// PausedByRestore means that a restore or a recovery has paused a resource.
 	PausedByRestore Kind = "paused_by_restore"
@@ -71,6 +81,11 @@ var Classes = []Class{
 	{Kind: Damage, Check: "damage", Critical: true, PerNode: true},
 	{Kind: RecordsLost, Check: "damage", Critical: true},
 	{Kind: TierObjectMissing, Check: "tiering", Critical: true},
+	{Kind: ReplicaRolledBack, Check: "replicas", Critical: true, PerNode: true},
+	{Kind: BucketsUnshared, Check: "buckets"},
+	{Kind: PeerLink, Check: "links"},
+	{Kind: SlowNode, Check: "nodes"},
+	{Kind: SettingDiffers, Check: "settings"},
 	{Kind: ServiceFailed, Check: "services", PerNode: true},
 	{Kind: MemoryShort, Check: "memory", PerNode: true},
 	{Kind: StorageCap, Check: "caps", Tenant: true},

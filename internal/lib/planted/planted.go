@@ -54,6 +54,17 @@ const (
 	UnreadLeader  Bug = "unreadable-state-leads" // a leader that can not read its state for another node leads on
 )
 
+// Bugs of partial failures.
+const (
+	NoRelay          Bug = "no-relay"           // a node does not call through a third one
+	RelayRepeats     Bug = "relay-repeats"      // a put whose response a relay lost is sent again
+	UnreachableLeads Bug = "unreachable-leads"  // leadership stays with a node that others cannot call
+	SlowLeads        Bug = "slow-leads"         // leadership stays with a node that is much slower than its peers
+	FullDiskAppends  Bug = "full-disk-appends"  // a follower writes through its reserve
+	RolledBackVotes  Bug = "rolled-back-votes"  // a replica that lacks acknowledged entries keeps voting
+	RolledBackErased Bug = "rolled-back-erased" // such a replica is erased before a majority has verified its own copy
+)
+
 // Bugs of value files.
 const (
 	ValueFileUnsynced Bug = "value-file-unsynced" // a value file is used before its content is on disk
