@@ -158,13 +158,26 @@ func (s *Store) journalFailed(err error) error {
 // checkpointIfDue runs under order.
 func (s *Store) checkpointIfDue(w *journal.Writer) {
 	j := &s.journal
-	if j.checkpointing || int64(w.Appended()-j.checkpointed) < checkpointMemtables*s.cfg.MemtableBytes {
+	// Journal files are reclaimed only after a checkpoint. If the usual interval would fill the disk,
+	// the writes that a full node still takes, such as the metadata's, must not pile up until then.
+	interval := checkpointMemtables * s.cfg.MemtableBytes
+	short := s.reserve.below(interval + s.cfg.MemtableBytes)
+	if short {
+		interval = s.cfg.MemtableBytes / 4
+	}
+	if j.checkpointing || int64(w.Appended()-j.checkpointed) < interval {
 		return
 	}
 	j.checkpointing, j.checkpointed = true, w.Appended()
 	end := j.applied
 	j.background.Go(func() {
-		if err := s.unlessFailed(func() error { return s.catchUpTo(end) }); err != nil {
+		err := s.unlessFailed(func() error {
+			if short {
+				return s.checkpointAt(w.Rotate)
+			}
+			return s.catchUpTo(end)
+		})
+		if err != nil {
 			s.fatal(fmt.Errorf("flush the memtable: %w", asDiskFull(err)))
 			return
 		}

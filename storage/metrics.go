@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"context"
 	"errors"
 
 	"github.com/runnel-io/runnel/storage/key"
@@ -77,4 +78,29 @@ func (s *Store) DiskBytes(lower, upper []byte) (uint64, error) {
 		}
 	}
 	return total, errors.Join(it.Error(), it.Close())
+}
+
+// EstimateBytes is DiskBytes for large spans. It visits only the rows of the newest segments, and
+// lags behind deletions by a few seconds. Spans of blocks must consist of whole segments, and the store
+// must not be read-only.
+func (s *Store) EstimateBytes(ctx context.Context, spans ...Span) (total int64, err error) {
+	if s.cfg.ReadOnly {
+		return 0, ErrReadOnly // its collector has not started
+	}
+	for _, span := range spans {
+		inTables, err := dbOf(s).EstimateDiskUsage(span.Lo, span.Hi)
+		if err != nil {
+			return 0, named(err)
+		}
+		total += int64(inTables) //nolint:gosec // a size
+		if !s.journaled() || !key.OverlapsBlocks(span.Lo, span.Hi) {
+			continue
+		}
+		inFiles, err := s.collector.BytesIn(ctx, span.Lo, span.Hi)
+		if err != nil {
+			return 0, named(err)
+		}
+		total += inFiles
+	}
+	return total, nil
 }

@@ -23,13 +23,18 @@ type reserve struct {
 	next     atomic.Int64 // unix nanoseconds of the next look
 	free     atomic.Int64 // above the reserve, at the last look
 	promised atomic.Int64 // since then
+	size     atomic.Int64 // of the reserve
 	looked   atomic.Bool  // ever: free means nothing before
 }
 
 // CheckWritable tells whether bytes more may be written: ErrDiskFull if that
 // would touch the reserve. Callers ask before they propose; the bytes then
 // count as used.
-func (s *Store) CheckWritable(bytes int64) error {
+func (s *Store) CheckWritable(bytes int64) error { return s.CheckReserve(bytes, 0) }
+
+// CheckReserve is CheckWritable for a caller that may use a share of the reserve, from 0 to 1. With
+// at most half of it in use, the store can still reclaim space. It rarely makes a system call.
+func (s *Store) CheckReserve(bytes int64, share float64) error {
 	if err := s.Err(); err != nil {
 		return err
 	}
@@ -45,7 +50,8 @@ func (s *Store) CheckWritable(bytes int64) error {
 			return err
 		}
 	}
-	if free := r.free.Load() - max(r.promised.Load(), bytes); free < 0 { // a look has forgotten these bytes, too
+	usable := int64(share * float64(r.size.Load()))
+	if free := r.free.Load() + usable - max(r.promised.Load(), bytes); free < 0 { // a look has forgotten these bytes, too
 		s.collector.Wake()
 		return fmt.Errorf("%w: %d more bytes must be free in %s", ErrDiskFull, -free, s.cfg.Dir)
 	}
@@ -88,10 +94,16 @@ func (r *reserve) look() error {
 	if err != nil {
 		return fmt.Errorf("check free space: %w", err)
 	}
+	r.size.Store(r.bytes(total))
 	r.free.Store(int64(free) - r.bytes(total))
 	r.promised.Store(0)
 	r.looked.Store(true)
 	return nil
+}
+
+// below reports whether less than so many bytes of the disk were free at the last look.
+func (r *reserve) below(bytes int64) bool {
+	return r.looked.Load() && r.free.Load()+r.size.Load() < bytes
 }
 
 func (r *reserve) bytes(total uint64) int64 {

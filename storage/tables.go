@@ -32,7 +32,8 @@ type Tables struct {
 	s      *Store
 	w      tables.Writer
 	change *collector.Change
-	asked  int64 // bytes since it was asked whether they may be written
+	asked  int64   // bytes since it was asked whether they may be written
+	share  float64 // of the reserve that they may use
 }
 
 // NewTables begins tables in a directory of this name, which must not be in use.
@@ -58,6 +59,9 @@ func (s *Store) NewTables(name string) (*Tables, error) {
 	w := tables.Writer{FS: fs, Dir: dir, Format: tables.FormatOf(opts), MaxBytes: tableBytes}
 	return &Tables{s: s, w: w, change: s.collector.NewChange()}, nil
 }
+
+// UseReserve lets the tables and their Ingest use a share of the reserve, as in CheckReserve.
+func (t *Tables) UseReserve(share float64) { t.share = share }
 
 // removeSpool removes what a crash has left.
 func (s *Store) removeSpool() error {
@@ -107,7 +111,7 @@ func (t *Tables) count(n int64) error {
 		return nil
 	}
 	n, t.asked = t.asked, 0
-	return t.s.CheckWritable(n)
+	return t.s.CheckReserve(n, t.share)
 }
 
 // Rewind ends the open table and lets keys begin anew. Ingest refuses tables that
@@ -138,7 +142,7 @@ func (t *Tables) Discard() error {
 // meanwhile. Snapshots that are open can not read the span any more. After an
 // error the store is unchanged, unless it has failed.
 func (s *Store) Ingest(t *Tables, empty Span) error {
-	if err := s.CheckWritable(0); err != nil {
+	if err := s.CheckReserve(0, t.share); err != nil {
 		return err
 	}
 	defer s.integrity.Exclude()()
