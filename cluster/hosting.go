@@ -158,7 +158,8 @@ func (c *Cluster) erase(ctx context.Context, id uint32) (err error) {
 	return nil
 }
 
-// RestartReplica closes and reopens a replica that has stalled.
+// RestartReplica closes and reopens a replica that has stalled. It fails with CodeDiskFull if the
+// replica only waits for disk space, which a restart would not provide.
 func (c *Cluster) RestartReplica(ctx context.Context, id uint32) error {
 	c.hosting.Lock()
 	defer c.hosting.Unlock()
@@ -166,8 +167,12 @@ func (c *Cluster) RestartReplica(ctx context.Context, id uint32) error {
 		defer c.wakeHosting()
 		return c.restartMetadata(ctx)
 	}
-	if c.Replica(id) == nil {
+	r := c.Replica(id)
+	if r == nil {
 		return stream.Errorf(stream.CodeNotFound, "this node has no replica of group %d", id)
+	}
+	if _, waits := r.Raft.WaitsForSpace(); waits {
+		return stream.Errorf(stream.CodeDiskFull, "the replica of group %d waits for disk space", id)
 	}
 	defer c.wakeHosting() // in case reopening fails
 	if err := c.closeReplica(ctx, id); err != nil {

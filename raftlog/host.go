@@ -24,6 +24,7 @@ type Host struct {
 	dead   chan struct{}         // closed after failed is set
 
 	recent *logstore.Recent // nil: there are no followers
+	gates  sync.Map         // the latest *spacegate.Gate of each data group
 
 	spooling chan struct{} // has a place for one
 	spools   atomic.Uint64
@@ -55,6 +56,7 @@ func NewHost(cfg Config) (*Host, error) {
 	}
 	if cfg.Transport != nil {
 		h.recent = logstore.NewRecent(recentBytes, recentBytesOfOne)
+		h.cfg.Transport = gatedTransport{cfg.Transport, h}
 	}
 	go h.watch()
 	return h, nil
@@ -264,5 +266,5 @@ func (h *Host) Close(ctx context.Context) error {
 	wg.Wait()
 	h.unwatch.Do(func() { close(h.stop) })
 	<-h.watched
-	return errors.Join(errs...)
+	return errors.Join(append(errs, h.closeGates())...)
 }

@@ -32,7 +32,7 @@ func (h *Host) Spool(ctx context.Context, id GroupID, r io.Reader) (io.ReadClose
 	case <-ctx.Done():
 		return nil, fmt.Errorf("spool a snapshot of group %d: %w", id, ctx.Err())
 	}
-	s, err := g.snaps.Spool(ctx, r)
+	s, err := g.spoolIfSpace(ctx, r)
 	if err != nil {
 		return nil, fmt.Errorf("spool a snapshot of group %d: %w", id, err)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/raftlog"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // dropLeftovers erases replicas that no longer belong to their groups.
@@ -36,7 +37,8 @@ func (ctl *Controller) callReplica(ctx context.Context, node string, call replic
 	return err
 }
 
-// restartStalled restarts replicas that hear their leader but make no progress.
+// restartStalled restarts replicas that hear their leader but make no progress. Nodes decline to
+// restart those that wait for disk space.
 func (ctl *Controller) restartStalled(ctx context.Context, s clusterView) {
 	now := time.Now()
 	standing := make(map[replica]stall)
@@ -57,9 +59,11 @@ func (ctl *Controller) restartStalled(ctx context.Context, s clusterView) {
 				standing[replica{node, g.ID}] = at
 				continue
 			}
-			ctl.log.Warn("replica is stalled; restarting it", "node", node, "group", g.ID, "last", g.Last, "leader has", lead.Last)
-			if err := ctl.callReplica(ctx, node, callRestart, g.ID); err != nil && ctx.Err() == nil {
-				ctl.log.Warn("cannot restart a replica; will retry", "node", node, "group", g.ID, "error", err)
+			switch err := ctl.callReplica(ctx, node, callRestart, g.ID); {
+			case err == nil:
+				ctl.log.Warn("replica is stalled; restarted it", "node", node, "group", g.ID, "last", g.Last, "leader has", lead.Last)
+			case stream.CodeOf(err) != stream.CodeDiskFull && ctx.Err() == nil:
+				ctl.log.Warn("cannot restart a stalled replica; will retry", "node", node, "group", g.ID, "error", err)
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/raftlog/internal/spacegate"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -58,6 +59,7 @@ func (s *Store) Spool(ctx context.Context, r io.Reader) (*Spool, error) {
 	if p.tables, err = s.cfg.Store.NewTables(strings.TrimSpace(p.name)); err != nil {
 		return nil, err
 	}
+	p.tables.UseReserve(spacegate.SnapshotShare(s.cfg.Group))
 	s.pass(fault.SpoolBegun)
 	err = p.fill(ctx, d)
 	p.bytes = d.bytes
