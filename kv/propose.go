@@ -44,7 +44,7 @@ func (r *replica) checkSpace(t *Txn) *stream.Error {
 
 func (r *replica) checkRoom(size int) *stream.Error {
 	describe := func(m raftlog.Member) (string, bool) { return m.Node, m.Voter }
-	if err := health.CheckSpace(r.store.cluster.Health().Disks(), r.group.Raft.Members, describe); err != nil {
+	if err := health.CheckSpace(r.store.cluster.Health().Disks(), r.group.Raft.Members, describe, r.group.Raft.Unresponsive); err != nil {
 		return stream.Errorf(stream.CodeDiskFull, "%v; nothing was applied", err)
 	}
 	switch err := r.disk.CheckWritable(int64(size)); {

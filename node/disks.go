@@ -7,6 +7,8 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/host/supervise"
+	"github.com/runnel-io/runnel/node/internal/diskspace"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -39,16 +41,27 @@ func (n *Node) registerDisks() {
 		board.Disks().SetPeerFull(r.Node, validFor)
 		return struct{}{}, nil
 	})
+	diskspace.Register(n.broker)
 }
 
-// watchDisk keeps the record of full disks current on this node and its peers, until ctx ends.
+// watchDisk keeps the record of full disks current on this node and its peers, and frees the space
+// of outdated replicas, until ctx ends.
 func (n *Node) watchDisk(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	var freeing sync.WaitGroup
+	defer freeing.Wait()
+	defer cancel()
+	freeing.Go(supervise.Func(ctx, func() { diskspace.Run(ctx, n.broker, minSpareBytes) }))
+
 	disks := n.broker.Cluster().Health().Disks()
 	ticker := time.NewTicker(diskCheckInterval)
 	defer ticker.Stop()
 	for {
 		_, _, spare, err := n.store.Space()
-		full, wasFull := err == nil && spare < minSpareBytes, disks.Full()
+		// A replica may wait although space is spare, if its snapshot is larger than that.
+		waiting := len(diskspace.Waiting(n.broker.Cluster()))
+		full, wasFull := err == nil && spare < minSpareBytes || waiting > 0, disks.Full()
+		disks.SetWaiting(waiting)
 		disks.SetFull(full)
 		if full != wasFull {
 			n.log.Warn("the state of the disk has changed", "full", full, "spareBytes", spare)

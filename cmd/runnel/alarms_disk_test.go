@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/client"
@@ -121,4 +122,23 @@ func TestFullDisks(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestStatusOfAFullDiskBesideALostNode(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		const total = 100 << 30
+		var disks []*faultfs.Sized
+		nodes := startTestNodes(t, 3, func(cfg *node.Config) {
+			disk := &faultfs.Sized{FS: storage.NewCrashableMem(), TotalBytes: total}
+			cfg.FS, disks = disk, append(disks, disk)
+		})
+		mustRun(t, "stream create s")
+		nodes[2].Stop()
+		disks[1].UsedBytes.Store(total - total/20)
+		time.Sleep(10 * time.Second)
+		if out := statusOutput(t); !strings.Contains(out, "REJECTING records: the disk is full") {
+			t.Errorf("the status:\n%s", out)
+		}
+	})
 }

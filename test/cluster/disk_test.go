@@ -4,8 +4,11 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -13,6 +16,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/test/faults/lossyfs"
 )
 
@@ -127,6 +131,115 @@ func TestFullDisk(t *testing.T) {
 	l.back(1, 2, 3)
 	l.verify(1, 2, 3)
 	c.stop()
+}
+
+// overfill creates a stream that is too large for the disk of node 3, and returns its name.
+func (c *cluster) overfill(disk string) string {
+	c.t.Helper()
+	const name, recordBytes = "big", 500_000
+	cl := c.connect(1)
+	if err := cl.CreateStream(c.bounded(), name, client.StreamSpec{Shards: shards}); err != nil {
+		c.t.Fatal(err)
+	}
+	if _, err := cl.WaitActive(c.bounded(), name); err != nil {
+		c.t.Fatal(err)
+	}
+	total, _ := diskSpace(c.t, disk)
+	data := testenv.Noise("", recordBytes)
+	for i := range total/recordBytes + 20 {
+		testenv.EventuallyNoError(c.t, "the other nodes take a record", func() error {
+			_, err := cl.Put(c.bounded(), name, client.Record{PartitionKey: fmt.Sprint(i), Data: data})
+			return err
+		})
+	}
+	return name
+}
+
+func diskSpace(t *testing.T, disk string) (total, free uint64) {
+	t.Helper()
+	var st syscall.Statfs_t
+	if err := syscall.Statfs(disk, &st); err != nil {
+		t.Fatal(err)
+	}
+	return st.Blocks * uint64(st.Bsize), st.Bavail * uint64(st.Bsize)
+}
+
+func (c *cluster) hasFullDiskAlarm(n int) bool {
+	c.t.Helper()
+	alarms, err := c.nodes[n].Metric("runnel_health_conditions", `kind="disk_full"`)
+	return err != nil || alarms > 0
+}
+
+// deleteAndRecover deletes a stream, and waits until node 3 can stand in for node 2.
+func (c *cluster) deleteAndRecover(name string, l *load) {
+	c.t.Helper()
+	if err := c.connect(3).DeleteStream(c.bounded(), name); err != nil {
+		c.t.Fatal(err)
+	}
+	deleted, id := time.Now(), c.id(3)
+	eventually(c.t, 3*time.Minute, "the node has space and votes in every group", func() bool {
+		return !c.hasFullDiskAlarm(3) && !slices.ContainsFunc(c.status(1).Groups, func(g client.GroupStatus) bool {
+			return !slices.Contains(g.Members, client.GroupMember{Node: id, Voter: true})
+		})
+	})
+	c.t.Logf("MEASURED a full follower was back %v after the deletion", time.Since(deleted).Round(time.Millisecond))
+	c.nodes[2].Stop()
+	l.back(1, 3)
+	l.verify(1, 3)
+	c.stop()
+}
+
+// TestFullFollower gives one node a disk that is too small for a stream. The node stays up, starts
+// again, and catches up once the stream is deleted.
+func TestFullFollower(t *testing.T) {
+	disk := smallDisk(t, "384m")
+	c := foundWith(t, map[int]string{3: filepath.Join(disk, "data")}, noQuotas())
+	c.create(shards)
+	big := c.overfill(disk)
+	l := c.load(10*pace, 1, 3)
+	if _, free := diskSpace(t, disk); !c.nodes[3].Running() || free < 128<<20 || !c.hasFullDiskAlarm(3) {
+		t.Fatalf("the follower should run with an alarm and room to compact, but has %d bytes free\n%s", free, c.nodes[3].LogTail())
+	}
+	c.nodes[3].Kill()
+	c.launch(3)
+	l.back(1, 3)
+	c.deleteAndRecover(big, l)
+}
+
+// TestWayBackFromTheLastByte follows docs/operations/full-disk.md for a directory without a free byte,
+// as earlier releases left it.
+func TestWayBackFromTheLastByte(t *testing.T) {
+	disk, elsewhere := smallDisk(t, "512m"), t.TempDir()
+	c := foundWith(t, map[int]string{3: filepath.Join(disk, "data")}, noQuotas())
+	c.create(shards)
+	big := c.overfill(disk)
+	c.nodes[3].Kill()
+	exhaust(t, filepath.Join(disk, "filler"))
+	c.launch(3)
+	if code := c.nodes[3].Wait(); code != exitDiskFull {
+		t.Fatalf("a node without a free byte ended with code %d\n%s", code, c.nodes[3].LogTail())
+	}
+
+	page, err := os.ReadFile("../../docs/operations/full-disk.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	script := regexp.MustCompile("(?s)```sh\nDATA=.*?\n(.*?)```").FindSubmatch(page)
+	if script == nil {
+		t.Fatal("the manual has no script that sets DATA in its first line")
+	}
+	move := exec.CommandContext(t.Context(), "sh", "-ec", string(script[1]))
+	move.Env = append(os.Environ(), "DATA="+c.dirs[3], "ELSEWHERE="+elsewhere)
+	if out, err := move.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	c.launch(3)
+	c.deleteAndRecover(big, c.load(10*pace, 1, 3))
+}
+
+func noQuotas() map[int][]string {
+	off := []string{"--quotas", "off"}
+	return map[int][]string{1: off, 2: off, 3: off}
 }
 
 // TestHungDisk hangs the disk of a leader: it must be none soon, and end when the

@@ -10,5 +10,6 @@ func (svc *Service) checkSpace(g *Group, bytes int64) error {
 	if err := svc.cluster.Store().CheckWritable(bytes); err != nil {
 		return err
 	}
-	return health.CheckSpace(svc.cluster.Health().Disks(), g.Raft.Members, func(m raftlog.Member) (string, bool) { return m.Node, m.Voter })
+	describe := func(m raftlog.Member) (string, bool) { return m.Node, m.Voter }
+	return health.CheckSpace(svc.cluster.Health().Disks(), g.Raft.Members, describe, g.Raft.Unresponsive)
 }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -15,7 +16,8 @@ import (
 // value has no full disk.
 type Disks struct {
 	full    atomic.Bool
-	anyPeer atomic.Bool // peers is not empty; it keeps puts from taking the lock
+	waiting atomic.Int64 // replicas on this node that wait for space
+	anyPeer atomic.Bool  // peers is not empty; it keeps puts from taking the lock
 
 	mu    sync.Mutex
 	peers map[string]time.Time // when the last report of each node expires
@@ -26,6 +28,9 @@ func (b *Board) Disks() *Disks { return &b.disks }
 
 // SetFull records whether this node's disk is full.
 func (d *Disks) SetFull(full bool) { d.full.Store(full) }
+
+// SetWaiting records how many of this node's replicas wait for space.
+func (d *Disks) SetWaiting(replicas int) { d.waiting.Store(int64(replicas)) }
 
 // Full reports whether this node's disk is full.
 func (d *Disks) Full() bool { return d.full.Load() }
@@ -61,19 +66,23 @@ func (d *Disks) Conditions() []Condition {
 	if !d.Full() {
 		return nil
 	}
+	message := "the disk is full"
+	if n := d.waiting.Load(); n > 0 {
+		message = fmt.Sprintf("the disk is full, and %d of the node's replicas cannot catch up", n)
+	}
 	return []Condition{{
-		Kind: DiskFull, Subject: "data directory", Message: "the disk is full",
-		Remedy: "free space, enlarge the disk or delete streams; puts then resume automatically",
+		Kind: DiskFull, Subject: "data directory", Message: message,
+		Remedy: "free space, enlarge the disk, or delete streams or shorten their retention until the rest fits; the node then resumes automatically",
 	}}
 }
 
 // QuorumHasSpace reports whether a Raft group can commit without its voters whose disks are full.
 func QuorumHasSpace(voters, full int) bool { return full == 0 || voters-full > voters/2 }
 
-// CheckSpace returns CodeDiskFull unless this leader and a quorum of its group have disk space. A
-// follower cannot reject an entry: it would use up its reserve and stop. If any group needs that
-// follower for its quorum, nobody could then delete data to free space.
-func CheckSpace[Member any](d *Disks, members func() []Member, describe func(Member) (node string, voter bool)) error {
+// CheckSpace returns CodeDiskFull unless this leader has disk space, and its group can commit without
+// the followers that have none. Such a follower would soon take no more records, and the entry that
+// deletes data to free space would be stuck behind them.
+func CheckSpace[Member any](d *Disks, members func() []Member, describe func(Member) (node string, voter bool), unresponsive func(node string) bool) error {
 	if d.Full() {
 		return stream.Errorf(stream.CodeDiskFull, "the disk is full")
 	}
@@ -81,7 +90,7 @@ func CheckSpace[Member any](d *Disks, members func() []Member, describe func(Mem
 	if len(peers) == 0 {
 		return nil
 	}
-	voters, full := 0, 0
+	voters, full, down := 0, 0, 0
 	for _, m := range members() {
 		node, voter := describe(m)
 		if !voter {
@@ -90,10 +99,15 @@ func CheckSpace[Member any](d *Disks, members func() []Member, describe func(Mem
 		voters++
 		if slices.Contains(peers, node) {
 			full++
+		} else if unresponsive(node) {
+			down++
 		}
 	}
-	if QuorumHasSpace(voters, full) {
-		return nil
+	switch {
+	case !QuorumHasSpace(voters, full):
+		return stream.Errorf(stream.CodeDiskFull, "the disk is full on %d of the %d nodes that store the data", full, voters)
+	case full > 0 && !QuorumHasSpace(voters, full+down):
+		return stream.Errorf(stream.CodeDiskFull, "the disk is full on %d of the %d nodes that store the data, and %d cannot be reached", full, voters, down)
 	}
-	return stream.Errorf(stream.CodeDiskFull, "the disk is full on %d of the %d nodes that store the data", full, voters)
+	return nil
 }

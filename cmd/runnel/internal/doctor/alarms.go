@@ -95,7 +95,7 @@ func (s *Survey) rejecting(full map[string]bool) string {
 			continue
 		}
 		shards += g.Shards
-		if why := obstacle(g, full); why == "" {
+		if why := s.obstacle(g, full); why == "" {
 			usable = true
 		} else if g.Shards > 0 || reason == "" {
 			blocked, reason = blocked+g.Shards, why
@@ -111,20 +111,22 @@ func (s *Survey) rejecting(full map[string]bool) string {
 }
 
 // obstacle returns why a group rejects records, or "".
-func obstacle(g *client.GroupStatus, full map[string]bool) string {
+func (s *Survey) obstacle(g *client.GroupStatus, full map[string]bool) string {
 	if g.Leader == "" {
 		return fmt.Sprintf("group %d has no leader", g.ID)
 	}
-	voters, fullVoters := 0, 0
+	voters, fullVoters, lostVoters := 0, 0, 0
 	for _, m := range g.Members {
 		if m.Voter {
 			voters++
 		}
 		if m.Voter && full[m.Node] {
 			fullVoters++
+		} else if m.Voter && slices.ContainsFunc(s.Status.Nodes, func(n client.NodeStatus) bool { return n.ID == m.Node && !n.Reached }) {
+			lostVoters++
 		}
 	}
-	if full[g.Leader] || !health.QuorumHasSpace(voters, fullVoters) {
+	if full[g.Leader] || fullVoters > 0 && !health.QuorumHasSpace(voters, fullVoters+lostVoters) {
 		return "the disk is full on " + cli.Plural(len(full), "node")
 	}
 	return ""
