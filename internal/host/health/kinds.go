@@ -15,20 +15,20 @@ const (
 	RecordsLost Kind = "records_lost"
 	// TierObjectMissing means that an object of tiered storage is missing or corrupt.
 	TierObjectMissing Kind = "tier_object_missing"
-	// ServiceFailed means that a service has panicked or its background work has failed.
-	ServiceFailed Kind = "service_failed"
-	// MemoryShort means that this node keeps refusing puts, reads or subscriptions for lack of memory.
-	MemoryShort Kind = "memory_short"
+	// ReplicaRolledBack means that a replica lacks log entries that it has acknowledged.
+	ReplicaRolledBack Kind = "replica_rolled_back"
+	// BucketsUnshared means that the nodes do not see the same directory of buckets.
+	BucketsUnshared Kind = "buckets_unshared"
 	// PeerLink means that one node cannot call another directly.
 	PeerLink Kind = "peer_link"
 	// SlowNode means that a node's disk or links are much slower than those of its peers.
 	SlowNode Kind = "slow_node"
 	// SettingDiffers means that a setting which must be equal on all nodes is not.
 	SettingDiffers Kind = "setting_differs"
-	// BucketsUnshared means that the nodes do not see the same directory of buckets.
-	BucketsUnshared Kind = "buckets_unshared"
-	// ReplicaRolledBack means that a replica lacks log entries that it has acknowledged.
-	ReplicaRolledBack Kind = "replica_rolled_back"
+	// ServiceFailed means that a service has panicked or its background work has failed.
+	ServiceFailed Kind = "service_failed"
+	// MemoryShort means that this node keeps refusing puts, reads or subscriptions for lack of memory.
+	MemoryShort Kind = "memory_short"
 	// StorageCap means that a stream or an account has reached its cap of stored bytes.
 	StorageCap Kind = "storage_cap"
 	// ExpiredUnread means that records have expired before a reader had finished them.
