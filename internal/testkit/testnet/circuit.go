@@ -39,7 +39,7 @@ func (f *Fabric) carry(c *circuit, r route, from, to *conn) {
 	defer f.release(c)
 	for buffer := make([]byte, 32<<10); ; {
 		n, err := from.Read(buffer)
-		time.Sleep(f.delay)
+		time.Sleep(f.delayOf(r))
 		if !f.await(c, r) || err != nil {
 			_ = to.Close() // a reset may have closed it
 			return
@@ -49,11 +49,17 @@ func (f *Fabric) carry(c *circuit, r route, from, to *conn) {
 	}
 }
 
+func (f *Fabric) delayOf(r route) time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.delay + r.from.delay + r.to.delay
+}
+
 // await waits while a link is silent, and reports whether the circuit still exists.
 func (f *Fabric) await(c *circuit, r route) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for f.links[r] == Silent && !c.broken {
+	for (f.links[r] == Silent || f.links[c.route] == Filtered) && !c.broken {
 		f.harmed++
 		f.changed.Wait()
 	}

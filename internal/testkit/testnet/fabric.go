@@ -35,6 +35,12 @@ const (
 	Silent
 	// Rejecting resets the connections between the hosts, and makes dials fail at once.
 	Rejecting
+	// Filtered is a firewall in front of the target's ports. Connections that the source opens are silent,
+	// whereas those that the target opens work.
+	Filtered
+	// Refusing is Filtered with a firewall that resets those connections, and refuses new ones as if nothing
+	// were listening.
+	Refusing
 )
 
 type route struct{ from, to *Host }
@@ -54,6 +60,7 @@ type Host struct {
 	// fabric.mu guards these.
 	listeners []net.Listener
 	crashed   bool
+	delay     time.Duration
 }
 
 // AddHost returns a new host with a loopback address of its own. A fabric has room for 254.
@@ -71,12 +78,19 @@ func (f *Fabric) Set(from, to *Host, l Link) {
 	defer f.mu.Unlock()
 	f.links[route{from, to}] = l
 	for _, c := range f.circuits {
-		if l == Rejecting && (c.route == route{from, to} || c.route == route{to, from}) {
+		if (l == Rejecting || l == Refusing) && c.route == (route{from, to}) || l == Rejecting && c.route == (route{to, from}) {
 			f.harmed++
 			c.reset()
 		}
 	}
 	f.changed.Broadcast()
+}
+
+// SetDelay adds a delay to all bytes that a host sends or receives. Heal does not remove it.
+func (h *Host) SetDelay(d time.Duration) {
+	h.fabric.mu.Lock()
+	defer h.fabric.mu.Unlock()
+	h.delay = d
 }
 
 // Heal brings all links up.
@@ -144,7 +158,10 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, opError("dial", remote, syscall.EHOSTUNREACH)
 	}
 	for to := f.hosts[i]; ; f.changed.Wait() {
-		link := max(f.links[route{h, to}], f.links[route{to, h}])
+		link := f.links[route{h, to}]
+		if back := f.links[route{to, h}]; back == Silent || back == Rejecting {
+			link = max(link, back)
+		}
 		switch {
 		case ctx.Err() != nil:
 			return nil, opError("dial", remote, ctx.Err())
@@ -156,6 +173,9 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		f.harmed++
 		if link == Rejecting { // not ECONNREFUSED, which proves to a node that its peer's process has ended
 			return nil, opError("dial", remote, syscall.EHOSTUNREACH)
+		}
+		if link == Refusing {
+			return nil, opError("dial", remote, syscall.ECONNREFUSED)
 		}
 	}
 }
