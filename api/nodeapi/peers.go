@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/host/tracing"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	nodev1 "github.com/runnel-io/runnel/proto/node/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -32,10 +33,17 @@ type Peers struct {
 	mu     sync.Mutex
 	peers  map[string]*peer
 	closed bool
+	// retired are the peers whose connection has been replaced, with the timers that close them.
+	retired map[*peer]*time.Timer
 }
 
+// retireAfter lets the puts in flight finish when calls move from a relay back to the direct connection.
+const retireAfter = 10 * time.Second
+
 // NewPeers makes Peers.
-func NewPeers(conns Conns) *Peers { return &Peers{conns: conns, peers: map[string]*peer{}} }
+func NewPeers(conns Conns) *Peers {
+	return &Peers{conns: conns, peers: map[string]*peer{}, retired: map[*peer]*time.Timer{}}
+}
 
 // Peer is the broker of a node.
 func (p *Peers) Peer(node string) broker.Peer {
@@ -52,7 +60,7 @@ func (p *Peers) Peer(node string) broker.Peer {
 		if old.conn == conn {
 			return old
 		}
-		go func() { _ = old.puts.Close() }() // its address has changed
+		p.retire(old) // its address or its route has changed
 	}
 	puts, err := client.Over(coded{conn}, client.WithRetry(client.RetryPolicy{Attempts: 1, Base: time.Millisecond, Max: time.Millisecond}))
 	if err != nil {
@@ -63,6 +71,17 @@ func (p *Peers) Peer(node string) broker.Peer {
 	return made
 }
 
+// retire closes a peer later. The caller holds p.mu.
+func (p *Peers) retire(old *peer) {
+	delete(p.peers, old.node)
+	p.retired[old] = time.AfterFunc(retireAfter, func() {
+		_ = old.puts.Close() // it owns no connection, so it cannot fail
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(p.retired, old)
+	})
+}
+
 // Close ends what is under way.
 func (p *Peers) Close() error {
 	p.mu.Lock()
@@ -71,6 +90,10 @@ func (p *Peers) Close() error {
 	var errs []error
 	for _, one := range p.peers {
 		errs = append(errs, one.puts.Close())
+	}
+	for old, timer := range p.retired {
+		timer.Stop()
+		errs = append(errs, old.puts.Close())
 	}
 	return errors.Join(errs...)
 }
@@ -171,6 +194,9 @@ func putResults(answers []client.PutResult, records int, err error) ([]broker.Pu
 // admitted is err for a client, who is not the one that the other node did not let
 // in: it may not have heard yet that this node is a member. Nothing was done.
 func admitted(err error) error {
+	if planted.On(planted.RelayRepeats) && stream.CodeOf(err) == stream.CodeUnknownOutcome {
+		return stream.Errorf(stream.CodeUnavailable, "%v", err)
+	}
 	if stream.CodeOf(err) == stream.CodeAccessDenied {
 		return stream.Wrap(stream.CodeUnavailable, err, "the other node rejected this node's request; it may not know yet that this node is a member")
 	}

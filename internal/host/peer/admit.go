@@ -59,7 +59,7 @@ func (p *Peers) introduceStream(target string) grpc.StreamClientInterceptor {
 }
 
 func (p *Peers) admitCall(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-	ctx, err := p.admit(ctx, info.FullMethod)
+	ctx, _, err := p.admit(ctx, info.FullMethod)
 	if err != nil {
 		return nil, err
 	}
@@ -67,20 +67,31 @@ func (p *Peers) admitCall(ctx context.Context, req any, info *grpc.UnaryServerIn
 }
 
 func (p *Peers) admitStream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
-	ctx, err := p.admit(ss.Context(), info.FullMethod)
+	ctx, from, err := p.admit(ss.Context(), info.FullMethod)
 	if err != nil {
 		return err
 	}
-	return handle(srv, admitted{ServerStream: ss, ctx: ctx})
+	from.streamsIn.Add(1)
+	defer from.streamsIn.Add(-1)
+	return handle(srv, admitted{ServerStream: ss, ctx: ctx, from: from})
 }
 
 // admitted is a stream whose context names the caller.
 type admitted struct {
 	grpc.ServerStream
-	ctx context.Context
+	ctx  context.Context
+	from *link
 }
 
 func (a admitted) Context() context.Context { return a.ctx }
+
+func (a admitted) RecvMsg(m any) error {
+	err := a.ServerStream.RecvMsg(m)
+	if err == nil {
+		a.from.callsIn.Add(1)
+	}
+	return err
+}
 
 // A claim is what a call says of itself.
 type claim struct {
@@ -100,20 +111,29 @@ func claimed(ctx context.Context) claim {
 	return claim{node: first(keyNode), cluster: first(keyCluster), protocol: first(keyProtocol), target: first(keyTarget), start: start}
 }
 
-// admit is the context of the handler, or tells the caller why it is refused.
-func (p *Peers) admit(ctx context.Context, method string) (context.Context, error) {
+// admit returns the context of the handler and the link to the caller, or why the call is rejected.
+func (p *Peers) admit(ctx context.Context, method string) (context.Context, *link, error) {
 	c := claimed(ctx)
 	err := p.checkVersion(c)
-	if err == nil && !strings.HasPrefix(method, joinService) {
+	joining := strings.HasPrefix(method, joinService)
+	if err == nil && !joining {
 		err = p.check(ctx, c)
 	}
 	if err != nil {
 		from := remote(ctx)
 		p.notes.warn(from+" "+c.node, "rejected a request from another node",
 			"reason", status.Convert(err).Message(), "method", method, "caller", c.node, "from", from)
-		return nil, err
+		return nil, nil, err
 	}
-	return context.WithValue(ctx, callerKey{}, c.node), nil
+	ctx = context.WithValue(ctx, callerKey{}, c.node)
+	if joining { // the caller's identity is not verified
+		return ctx, new(link), nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	from := p.link(c.node)
+	from.callsIn.Add(1)
+	return ctx, from, nil
 }
 
 func (p *Peers) checkVersion(c claim) error {

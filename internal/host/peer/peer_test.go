@@ -376,7 +376,7 @@ func TestCertificatesAreReloaded(t *testing.T) {
 	}
 	ca.issue(t, dirA, "alice")
 	reconnect := func() error {
-		cc, err := a.dial(b.addr, nodeB)
+		cc, err := a.dial(b.addr, nodeB, a.cfg.Dial)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -69,15 +71,36 @@ type Peers struct {
 	certs *certificates // nil without TLS
 	notes notes
 
+	ctx     context.Context // canceled by Close
+	cancel  context.CancelFunc
+	watcher atomic.Pointer[watcher] // nil until Watch is called
+	tunnels atomic.Int32            // that this node relays
+
 	mu      sync.Mutex
-	closed  bool
-	conns   map[string]connection
+	links   map[string]*link
 	learned map[string]learned
 }
 
-type connection struct {
-	*grpc.ClientConn
-	addr string
+// link is this node's way to one peer.
+type link struct {
+	node      string
+	callsIn   atomic.Uint64 // counts the calls and stream messages from the peer
+	streamsIn atomic.Int32  // that the peer has open to this node
+
+	// Peers.mu guards the rest.
+	direct  *route // nil until it is needed
+	relayed *route // takes the calls unless it is nil
+	linkHealth
+}
+
+// link returns the link to a node. The caller holds p.mu.
+func (p *Peers) link(node string) *link {
+	l := p.links[node]
+	if l == nil {
+		l = &link{node: node}
+		p.links[node] = l
+	}
+	return l
 }
 
 // learned is an address that a node gave itself, and what the metadata said at
@@ -102,7 +125,8 @@ func New(cfg Config) (*Peers, error) {
 		d := &net.Dialer{Timeout: dialTime}
 		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
 	}
-	p := &Peers{cfg: cfg, conns: map[string]connection{}, learned: map[string]learned{}}
+	p := &Peers{cfg: cfg, links: map[string]*link{}, learned: map[string]learned{}}
+	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.notes = notes{log: cfg.Logger, now: time.Now, last: map[string]time.Time{}}
 	if cfg.TLS != nil {
 		var err error
@@ -141,44 +165,70 @@ func (l learned) address(metadata string) string {
 	return l.addr
 }
 
-// Conn is the connection to a node. It does not wait for the network: calls do,
-// as long as the first attempt to connect lasts, and fail while the node can not
-// be reached. It must not be closed.
-func (p *Peers) Conn(node string) (*grpc.ClientConn, error) {
+// address returns where a node is, or "".
+func (p *Peers) address(node string) string {
 	metadata := p.cfg.Address(node)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed {
-		return nil, errClosed
-	}
-	addr := p.learned[node].address(metadata)
-	if addr == "" {
-		return nil, fmt.Errorf("the address of node %s is unknown", node)
-	}
-	old, ok := p.conns[node]
-	if ok && old.addr == addr {
-		return old.ClientConn, nil
-	}
-	c, err := p.dial(addr, node)
+	return p.learned[node].address(metadata)
+}
+
+// Conn returns the connection to a node, which goes through a relay while the direct one is broken. It does
+// not wait for the network: calls do, for as long as the first attempt to connect lasts, and fail while the
+// node cannot be reached. The caller must not close it, and must ask again for each call or stream.
+func (p *Peers) Conn(node string) (*grpc.ClientConn, error) {
+	direct, relayed, err := p.routes(node)
 	if err != nil {
 		return nil, err
 	}
-	if ok {
-		if err := old.Close(); err != nil {
-			p.cfg.Logger.Debug("close the connection to an old address", "node", node, "address", old.addr, "error", err)
+	return cmp.Or(relayed, direct).ClientConn, nil
+}
+
+func (p *Peers) direct(node string) (*route, error) {
+	direct, _, err := p.routes(node)
+	return direct, err
+}
+
+// routes returns the direct route to a node's current address, and the relayed one or nil.
+func (p *Peers) routes(node string) (direct, relayed *route, err error) {
+	metadata := p.cfg.Address(node)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.ctx.Err() != nil {
+		return nil, nil, errClosed
+	}
+	addr := p.learned[node].address(metadata)
+	if addr == "" {
+		return nil, nil, fmt.Errorf("the address of node %s is unknown", node)
+	}
+	l := p.link(node)
+	if old := l.direct; old == nil || old.addr != addr {
+		if direct, err = p.newRoute(node, addr, "", p.cfg.Dial); err != nil {
+			return nil, nil, err
+		}
+		l.direct = direct
+		if old != nil {
+			p.closeRoute(old)
 		}
 	}
-	p.conns[node] = connection{ClientConn: c, addr: addr}
-	return c, nil
+	return l.direct, l.relayed, nil
+}
+
+// closeRoute closes a route that is no longer used.
+func (p *Peers) closeRoute(r *route) {
+	r.sever() // or Close would wait for a silent peer
+	if err := r.Close(); err != nil {
+		p.cfg.Logger.Debug("cannot close an unused connection", "node", r.to, "address", r.addr, "error", err)
+	}
 }
 
 // DialAddr connects with whoever is at addr, to join. The caller closes.
-func (p *Peers) DialAddr(addr string) (*grpc.ClientConn, error) { return p.dial(addr, "") }
+func (p *Peers) DialAddr(addr string) (*grpc.ClientConn, error) { return p.dial(addr, "", p.cfg.Dial) }
 
-func (p *Peers) dial(addr, node string) (*grpc.ClientConn, error) {
-	c, err := grpc.NewClient("passthrough:///"+addr,
+func (p *Peers) dial(addr, node string, dial dialFunc, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
+	c, err := grpc.NewClient("passthrough:///"+addr, append(opts,
 		grpc.WithTransportCredentials(p.dialCredentials(node)),
-		grpc.WithContextDialer(p.cfg.Dial),
+		grpc.WithContextDialer(dial),
 		grpc.WithNoProxy(),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(),
@@ -196,7 +246,7 @@ func (p *Peers) dial(addr, node string) (*grpc.ClientConn, error) {
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
 		grpc.WithChainUnaryInterceptor(p.introduceCall(node)),
 		grpc.WithChainStreamInterceptor(p.introduceStream(node)),
-	)
+	)...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", addr, err)
 	}
@@ -222,17 +272,23 @@ func (p *Peers) ServerOptions() []grpc.ServerOption {
 	}
 }
 
-// Close closes all connections but those of DialAddr.
+// Close closes all connections but those of DialAddr, and ends the tunnels through this node. Watch must
+// have returned.
 func (p *Peers) Close() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.closed = true
+	p.cancel()
 	var errs []error
-	for node, c := range p.conns {
-		if err := c.Close(); err != nil {
-			errs = append(errs, fmt.Errorf("close the connection to node %s: %w", node, err))
+	for node, l := range p.links {
+		for _, r := range []*route{l.relayed, l.direct} {
+			if r == nil {
+				continue
+			}
+			if err := r.Close(); err != nil {
+				errs = append(errs, fmt.Errorf("close the connection to node %s: %w", node, err))
+			}
 		}
 	}
-	clear(p.conns)
+	clear(p.links)
 	return errors.Join(errs...)
 }

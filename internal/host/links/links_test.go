@@ -1,0 +1,158 @@
+package links
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// viewOf returns the view of nodes a, b, c and so on. "a>b" is a confirmed link without a route, "a>b/c"
+// one that c relays, and "a>b?" one that is not confirmed.
+func viewOf(size int, broken ...string) *View {
+	members, reports := strings.Split("abcdefg"[:size], ""), map[string]Report{}
+	for _, node := range members {
+		r := Report{Node: node, Seq: 1}
+		for _, text := range broken {
+			if text[:1] == node {
+				_, via, _ := strings.Cut(text, "/")
+				r.Broken = append(r.Broken, Link{To: text[2:3], Via: via, Confirmed: !strings.HasSuffix(text, "?")})
+			}
+		}
+		reports[node] = r
+	}
+	return newView(members, reports)
+}
+
+func TestAvoidedNodes(t *testing.T) {
+	for _, c := range []struct {
+		name, want string
+		view       *View
+	}{
+		{"healthy", "", viewOf(3)},
+		{"the first node notices that another is down", "c", viewOf(3, "a>c?")},
+		{"a node is down or firewalled", "c", viewOf(3, "a>c", "b>c")},
+		{"two of five are down", "de", viewOf(5, "a>d", "a>e", "b>d", "b>e", "c>d", "c>e")},
+		{"a node cannot dial", "a", viewOf(3, "a>b", "a>c")},
+		{"one link is relayed", "ab", viewOf(3, "a>b/c")},
+		{"a node can dial only one other", "a", viewOf(5, "a>b/e", "a>c/e", "a>d/e")},
+		{"all nodes are equally bad", "", viewOf(3, "a>b/c", "b>c/a", "c>a/b")},
+	} {
+		if got := strings.Join(slices.DeleteFunc(slices.Clone(c.view.members), func(n string) bool { return !c.view.Avoided(n) }), ""); got != c.want {
+			t.Errorf("%s: %q are avoided, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+// Nodes of an older release send no report. A node that is down must not count against the one that does.
+func TestOnlyReporterIsNotBlamedForANodeThatIsDown(t *testing.T) {
+	v := newView([]string{"a", "b", "c"}, map[string]Report{"a": {Node: "a", Broken: []Link{{To: "c", Confirmed: true}}}})
+	if v.Avoided("a") || !v.Avoided("c") || v.Partial() {
+		t.Errorf("the ranks are %v", v.ranks)
+	}
+}
+
+func TestSuccessorsCanWinAnElection(t *testing.T) {
+	if got := viewOf(5, "b>c", "b>d", "b>e", "a>c", "d>a/e").Successors("a", []string{"a", "b", "c", "d", "e"}); !slices.Equal(got, []string{"e", "d"}) {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestServesMoreNeedsAStrictSuperset(t *testing.T) {
+	for _, c := range []struct {
+		a, b []uint32
+		want string
+	}{
+		{[]uint32{1, 2}, []uint32{2}, "b"},
+		{[]uint32{1, 2}, []uint32{1, 2}, ""},
+		{[]uint32{1, 2}, []uint32{3}, ""},
+	} {
+		reports := viewOf(3, "a>b", "a>c", "b>c").reports // c is gone, and its empty report must not count
+		reports["a"], reports["b"] = Report{Node: "a", Broken: reports["a"].Broken, Unserved: c.a}, Report{Node: "b", Broken: reports["b"].Broken, Unserved: c.b}
+		if got := newView([]string{"a", "b", "c"}, reports).ServesMore("a"); got != c.want {
+			t.Errorf("a lacks %v and b lacks %v: got %q, want %q", c.a, c.b, got, c.want)
+		}
+	}
+}
+
+func TestRestartedNodeReplacesItsReport(t *testing.T) {
+	members := []string{"a", "b"}
+	var before, after, other Table
+	before.SetMembers("a", members)
+	after.SetMembers("a", members)
+	other.SetMembers("b", members)
+	before.Update(func(r *Report) { r.Slow = true })
+	after.Update(func(r *Report) { r.Unserved = []uint32{1} }) // reaches the same sequence number
+	other.Merge(append(before.View().Reports(), Report{Node: "removed", Seq: 9}))
+
+	after.Merge(other.View().Reports())
+	other.Merge(after.View().Reports())
+	if v := other.View(); v.Rank("a").Slow || len(v.Reports()) != 2 || v.Digest() != after.View().Digest() {
+		t.Errorf("the other node has %+v, and the restarted one %+v", v.Reports(), after.View().Reports())
+	}
+}
+
+// meterRun feeds a Meter twice a second.
+type meterRun struct {
+	Meter
+	now time.Time
+}
+
+// run returns how long the node was slow during d.
+func (m *meterRun) run(d, own time.Duration, peers ...time.Duration) (slow time.Duration) {
+	const step = 500 * time.Millisecond
+	for range d / step {
+		m.now = m.now.Add(step)
+		m.Synced(own)
+		for i, theirs := range peers {
+			m.Probed(m.now, string(rune('a'+i)), time.Millisecond, Latencies{Sync: theirs, RoundTrip: time.Millisecond})
+		}
+		if m.Judge(m.now) {
+			slow += step
+		}
+	}
+	return slow
+}
+
+func TestOnlyAnOutlierIsSlow(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		name  string
+		own   time.Duration
+		peers []time.Duration
+		slow  bool
+	}{
+		{"one slow disk", 100 * ms, []time.Duration{2 * ms, 3 * ms}, true},
+		{"two slow disks of five", 100 * ms, []time.Duration{2 * ms, 3 * ms, ms, 100 * ms}, true},
+		{"slower, but fast enough", 30 * ms, []time.Duration{ms, ms}, false},
+		{"a saturated cluster", 400 * ms, []time.Duration{100 * ms, 50 * ms}, false},
+		{"one saturated group among idle nodes", 200 * ms, []time.Duration{ms, ms, ms, 150 * ms, 100 * ms}, false},
+		{"peers of an older release", 200 * ms, []time.Duration{0, 0}, false},
+	} {
+		m := meterRun{now: time.Unix(1, 0)}
+		if slow := m.run(10*time.Minute, c.own, c.peers...); slow > 0 != c.slow {
+			t.Errorf("%s: slow for %v", c.name, slow)
+		}
+	}
+}
+
+func TestStallIsNotSlow(t *testing.T) {
+	m := meterRun{now: time.Unix(1, 0)}
+	for range 10 {
+		if slow := m.run(20*time.Second, time.Millisecond, time.Millisecond) + m.run(8*time.Second, time.Second, time.Millisecond); slow > 0 {
+			t.Fatalf("slow for %v", slow)
+		}
+	}
+}
+
+// A node that is slow only while it leads gets leadership back ever more rarely.
+func TestProbationDoubles(t *testing.T) {
+	m := meterRun{now: time.Unix(1, 0)}
+	for _, minutes := range []time.Duration{1, 2, 4, 8, 16, 32, 32} {
+		m.run(20*time.Second, time.Second, time.Millisecond)
+		want := minutes * time.Minute
+		if slow := m.run(want+time.Minute, time.Millisecond, time.Millisecond); slow < want || slow > want+10*time.Second {
+			t.Errorf("slow for another %v, want %v", slow, want)
+		}
+	}
+}
