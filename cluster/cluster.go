@@ -97,6 +97,7 @@ type Cluster struct {
 	health     health.Board
 	supervisor supervise.Supervisor
 
+	reach           reachability
 	leaders         leaderCache
 	remote          remoteTenures
 	electionWaiters atomic.Int32
@@ -174,6 +175,8 @@ func (c *Cluster) Open(ctx context.Context) error {
 		c.Go(func() { c.hostingLoop(c.ctx) })
 		c.Go(func() { c.announce(c.ctx) })
 		c.Go(func() { refreshLoop(c.ctx, c.ReadBarrier) })
+		c.Go(func() { c.compareService(c.ctx) })
+		c.Go(func() { c.yieldLeadership(c.ctx) })
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func (c *Cluster) notReady() error {
 	}
 	switch {
 	case c.metaGroup().LeaderID() == "":
-		return errors.New("the metadata group has no leader: a majority of its nodes must be running")
+		return c.withMissingRoutes(errors.New("the metadata group has no leader: a majority of its nodes must be running"))
 	case c.rebuilding.Load():
 		return errors.New("the metadata replica is being rebuilt from the other nodes")
 	case !t.Formed:
@@ -68,6 +68,9 @@ func (c *Cluster) notReady() error {
 		if g.Raft.LeaderID() == "" && !c.lost(g.ID) {
 			return fmt.Errorf("data group %d has no leader", g.ID)
 		}
+	}
+	if err := c.reach.unready.Load(); err != nil {
+		return *err
 	}
 	return c.notAnnounced()
 }

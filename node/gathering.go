@@ -352,6 +352,7 @@ func (n *Node) greetOn() {
 	n.stop = cancel
 	n.beside.Go(func() { n.keepGreeting(ctx) })
 	n.beside.Go(func() { n.watchLeaders(ctx) })
+	n.beside.Go(func() { n.watchLinks(ctx) })
 }
 
 // keepGreeting looks for nodes that have moved, while there is no leader who

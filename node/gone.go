@@ -44,10 +44,10 @@ func (n *Node) watchLeaders(ctx context.Context) {
 }
 
 // refused tells whether the connection to a node is broken because nobody listens
-// there any more.
+// there any more. A firewall can refuse connections too, but then the node's own streams stay open.
 func (n *Node) refused(ctx context.Context, node string) bool {
 	conn, err := n.peers.Conn(node)
-	return err == nil && conn.GetState() == connectivity.TransientFailure && n.refuses(ctx, node)
+	return err == nil && conn.GetState() == connectivity.TransientFailure && !n.peers.Calling(node) && n.refuses(ctx, node)
 }
 
 // refuses tells whether a node's machine answers that nobody listens there.

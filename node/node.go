@@ -22,6 +22,7 @@ import (
 	kernel "github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/internal/config/appconfig"
+	"github.com/runnel-io/runnel/internal/host/links"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/host/peer"
 	"github.com/runnel-io/runnel/internal/host/tracing"
@@ -137,6 +138,7 @@ type Node struct {
 	partsFounder atomic.Pointer[string] // the only node that a part may pledge to
 
 	peers      *peer.Peers
+	latencies  links.Meter
 	raft       *transport.Transport
 	forward    *nodeapi.Peers
 	stop       context.CancelFunc // ends what runs beside the servers
@@ -198,7 +200,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 func (n *Node) openStore(context.Context) error {
 	store, err := n.openOrSetAside(storage.Config{
 		Dir: StoreDir(n.cfg.DataDir), FS: n.cfg.FS, Logger: n.log.With("part", "storage"),
-		OnFatal: n.diskFailed, ObserveSync: n.metrics.Synced, Fault: n.cfg.Fault,
+		OnFatal: n.diskFailed, ObserveSync: n.synced, Fault: n.cfg.Fault,
 		MemtableBytes: n.memory.Share(memory.Memtables).Max() / 2, BlockCacheBytes: n.memory.Share(memory.BlockCache).Max(),
 	})
 	if err != nil {

@@ -39,6 +39,7 @@ func (n *Node) openPeers(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	n.observeLinks()
 	n.forward = nodeapi.NewPeers(n.conn)
 	n.raft = transport.New(transport.Config{
 		Node: n.id, Conn: n.conn, Spool: n.spool, Offer: n.offer,
@@ -48,6 +49,7 @@ func (n *Node) openPeers(context.Context) (err error) {
 	s.peer = grpc.NewServer(append(n.peers.ServerOptions(), grpc.ForceServerCodecV2(transport.Codec(wire.Codec())))...)
 	nodev1.RegisterJoinServiceServer(s.peer, lobby{n: n})
 	n.raft.Register(s.peer)
+	n.peers.Register(s.peer)
 	nodeapi.Register(s.peer, late{n})
 	grpcapi.RegisterPuts(s.peer, late{n}, grpcapi.Config{Stopping: s.stopping, Trace: n.cfg.Trace.Joining(), Memory: n.memory})
 	s.run(n, "peer", func() error { return s.peer.Serve(n.cfg.Peer) })

@@ -200,6 +200,7 @@ func (ctl *Controller) reset() {
 type clusterView struct {
 	topology *metadata.Topology
 	status   map[string]cluster.NodeStatus
+	avoided  map[string]bool // nodes that should not lead, because of their links or their speed
 	nodes    []placement.Node
 	groups   []placement.Replicas // the data groups that have been created
 	active   map[string]bool
@@ -261,7 +262,8 @@ func (ctl *Controller) classifyNodes(s *clusterView) {
 		ctl.seen = make(map[string]time.Time)
 	}
 	now := time.Now()
-	s.active = map[string]bool{}
+	s.active, s.avoided = map[string]bool{}, map[string]bool{}
+	view := ctl.cluster.Links().View()
 	for _, n := range s.topology.Nodes {
 		if _, reached := s.status[n.ID]; reached || ctl.seen[n.ID].IsZero() {
 			ctl.seen[n.ID] = now
@@ -277,6 +279,6 @@ func (ctl *Controller) classifyNodes(s *clusterView) {
 			one.State = placement.Draining
 		}
 		s.nodes = append(s.nodes, one)
-		s.active[n.ID] = one.State == placement.Active
+		s.active[n.ID], s.avoided[n.ID] = one.State == placement.Active, view.Avoided(n.ID)
 	}
 }

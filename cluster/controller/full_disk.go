@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/host/links"
 	"github.com/runnel-io/runnel/raftlog"
 )
 
@@ -18,7 +19,7 @@ func (ctl *Controller) relieveFullDisks(ctx context.Context, s clusterView) (bus
 		if leader, _, _ := s.leaderOf(id); !s.status[leader].Full {
 			continue
 		}
-		if to, ok := successor(s.status, id); ok {
+		if to, ok := successor(s.status, ctl.cluster.Links().View(), id); ok {
 			busy = ctl.applyMemberChange(ctx, s, memberCall{Group: id, Action: memberTransfer, Node: to})
 		}
 	}
@@ -26,14 +27,20 @@ func (ctl *Controller) relieveFullDisks(ctx context.Context, s clusterView) (bus
 }
 
 // successor returns a replica that can take over from a leader whose disk is full.
-func successor(found map[string]cluster.NodeStatus, group uint32) (node string, ok bool) {
+func successor(found map[string]cluster.NodeStatus, view *links.View, group uint32) (node string, ok bool) {
 	leader, lead, ok := leaderOf(found, group)
 	if !ok || !found[leader].Full {
 		return "", false
 	}
+	var voters []string
 	for _, m := range lead.Members {
-		if m.Voter && m.Node != leader && !found[m.Node].Full && caughtUp(found, group, m.Node, lead) {
-			return m.Node, true
+		if m.Voter {
+			voters = append(voters, m.Node)
+		}
+	}
+	for _, node := range view.Successors(leader, voters) {
+		if !found[node].Full && caughtUp(found, group, node, lead) {
+			return node, true
 		}
 	}
 	return "", false

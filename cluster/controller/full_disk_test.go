@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/host/links"
 	"github.com/runnel-io/runnel/raftlog"
 )
 
@@ -42,7 +43,7 @@ func TestSuccessor(t *testing.T) {
 				s.Full = true
 				found[n] = s
 			}
-			if got, ok := successor(found, group); got != c.want || ok != (c.want != "") {
+			if got, ok := successor(found, &links.View{}, group); got != c.want || ok != (c.want != "") {
 				t.Errorf("the successor is %q, %v, want %q", got, ok, c.want)
 			}
 		})

@@ -70,7 +70,7 @@ func (s *clusterView) leaderOf(group uint32) (node string, lead cluster.GroupRep
 func (ctl *Controller) layoutOf(s clusterView, kind uint8) *layout.Layout {
 	l := &layout.Layout{
 		Topology: s.topology, Nodes: slices.Clone(s.nodes), Groups: ctl.ofKind(s.groups, kind),
-		Leaders: s.leaders, Sizes: s.sizes, Full: map[string]bool{},
+		Leaders: s.leaders, Sizes: s.sizes, Full: map[string]bool{}, Avoided: s.avoided,
 	}
 	for i, n := range l.Nodes {
 		status, reached := s.status[n.ID]

@@ -136,7 +136,7 @@ func (ctl *Controller) reconcileMetadataMembers(ctx context.Context, s clusterVi
 			return true
 		}
 		if id == ctl.cluster.NodeID() {
-			return ctl.applyMemberChange(ctx, s, memberCall{Group: meta, Action: memberTransfer, Node: others[0]})
+			return ctl.applyMemberChange(ctx, s, memberCall{Group: meta, Action: memberTransfer, Node: s.preferred(others)[0]})
 		}
 		return ctl.applyMemberChange(ctx, s, memberCall{meta, memberDemote, id, now.Index})
 	}

@@ -97,7 +97,7 @@ func (ctl *Controller) reconcileMembers(ctx context.Context, s clusterView, g pl
 		if m.Node != leader {
 			return ctl.applyMemberChange(ctx, s, memberCall{g.Group, memberRemove, m.Node, lead.Since})
 		}
-		for _, n := range g.Nodes {
+		for _, n := range s.preferred(g.Nodes) {
 			if n != leader && caughtUp(s.status, g.Group, n, lead) {
 				return ctl.applyMemberChange(ctx, s, memberCall{Group: g.Group, Action: memberTransfer, Node: n})
 			}

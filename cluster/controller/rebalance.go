@@ -107,7 +107,15 @@ func (ctl *Controller) expectsJoins(s clusterView) bool {
 func (s *clusterView) canLead(group uint32, node string) bool {
 	_, lead, ok := s.leaderOf(group)
 	votes := slices.Contains(lead.Members, raftlog.Member{Node: node, Voter: true})
-	return ok && votes && !s.status[node].Full && caughtUp(s.status, group, node, lead)
+	return ok && votes && !s.status[node].Full && !s.avoided[node] && caughtUp(s.status, group, node, lead)
+}
+
+// preferred returns the nodes with the avoided ones last.
+func (s *clusterView) preferred(nodes []string) []string {
+	return slices.Concat(
+		slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return s.avoided[n] }),
+		slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return !s.avoided[n] }),
+	)
 }
 
 // take begins a step, and postpones the next one by rebalanceDelay.

@@ -154,7 +154,11 @@ func wantAlertRule(t *testing.T, class health.Class) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, rule, found := strings.Cut(string(rules), fmt.Sprintf("runnel_health_conditions{kind=%q}", class.Kind))
+	series := fmt.Sprintf("runnel_health_conditions{kind=%q}", class.Kind)
+	if class.Kind == health.PeerLink {
+		series = "runnel_peer_link_broken" // its labels let the alert name the link
+	}
+	_, rule, found := strings.Cut(string(rules), series)
 	if rule, _, _ = strings.Cut(rule, "- alert:"); !found || strings.Contains(rule, "severity: critical") != class.Critical {
 		t.Errorf("%+v has no alert rule of its severity", class)
 	}

@@ -225,10 +225,10 @@ groups:
           summary: "The nodes do not share the directory of --delivery-to, so delivery waits and queries fail. Run 'runnel cluster status'."
 
       - alert: RunnelPeerLink
-        expr: max by (kind) (runnel_health_conditions{kind="peer_link"}) > 0
+        expr: runnel_peer_link_broken > 0
         labels: {severity: warning}
         annotations:
-          summary: "A node cannot reach another node's peer port. Run 'runnel cluster status'."
+          summary: "Node {{ $labels.node }} cannot reach node {{ $labels.peer }} on port {{ $labels.port }}. Run 'runnel cluster status'."
 
       - alert: RunnelSlowNode
         expr: max by (kind) (runnel_health_conditions{kind="slow_node"}) > 0

@@ -268,7 +268,7 @@ tests:
       - {series: 'runnel_health_conditions{kind="memory_short", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="replica_rolled_back", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="buckets_unshared", instance="a"}', values: "2x70"}
-      - {series: 'runnel_health_conditions{kind="peer_link", instance="a"}', values: "2x70"}
+      - {series: 'runnel_peer_link_broken{node="n2", peer="n3", port="7072", instance="a"}', values: "1x70"}
       - {series: 'runnel_health_conditions{kind="slow_node", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="setting_differs", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="storage_cap", instance="a"}', values: "2x70"}
@@ -332,8 +332,8 @@ tests:
       - alertname: RunnelPeerLink
         eval_time: 65m
         exp_alerts:
-          - exp_labels: {severity: warning, kind: peer_link}
-            exp_annotations: {summary: "A node cannot reach another node's peer port. Run 'runnel cluster status'."}
+          - exp_labels: {severity: warning, node: n2, peer: n3, port: "7072", instance: a}
+            exp_annotations: {summary: "Node n2 cannot reach node n3 on port 7072. Run 'runnel cluster status'."}
       - alertname: RunnelSlowNode
         eval_time: 65m
         exp_alerts:

@@ -63,6 +63,8 @@ func impaired(l *layout.Layout) string {
 			return fmt.Sprintf("node %s is unreachable; shards stay in place until it returns or is replaced", n.ID)
 		case n.State == placement.Active && l.Full[n.ID]:
 			return fmt.Sprintf("the disk of node %s is full; shards stay in place until it has space or is drained", n.ID)
+		case n.State == placement.Active && l.Avoided[n.ID]:
+			return fmt.Sprintf("node %s is slow or has broken links; shards stay in place until it recovers or is drained", n.ID)
 		}
 	}
 	return ""

@@ -18,6 +18,7 @@ type Layout struct {
 	Leaders  map[uint32]string
 	Sizes    placement.Sizes
 	Full     map[string]bool // nodes whose disks are too full to lead
+	Avoided  map[string]bool // nodes that are slower or worse connected than others
 
 	// Changing describes a change to the groups that should end within seconds, and Copying a copy of a
 	// large group. Each is empty if there is none.
@@ -43,7 +44,7 @@ func (l *Layout) NextReplica() (Step, bool) {
 // caughtUp is nil, every replica is taken to be caught up.
 func (l *Layout) NextLeader(caughtUp func(group uint32, node string) bool) (Step, bool) {
 	group, to, ok := l.Sizes.Lead(l.Groups, l.Leaders, l.Nodes, func(group uint32, node string) bool {
-		return !l.Full[node] && (caughtUp == nil || caughtUp(group, node))
+		return !l.Full[node] && !l.Avoided[node] && (caughtUp == nil || caughtUp(group, node))
 	})
 	return Step{Group: group, From: l.Leaders[group], To: to}, ok
 }
