@@ -20,7 +20,8 @@ SIM_TIER_WORLDS ?= 20
 SIM_QUEUE_WORLDS ?= 100
 SIM_CLIENT_WORLDS ?= 100
 SIM_MIRROR_WORLDS ?= 40
-SIM_PACKAGE    ?= broker kv service/queuesvc/internal/simulation test/clientsim service/mirrorsvc/internal/nodetest
+SIM_LIVENESS_WORLDS ?= 48
+SIM_PACKAGE    ?= broker kv service/queuesvc/internal/simulation test/clientsim test/liveness service/mirrorsvc/internal/nodetest
 SIM_TIMEOUT    ?= 60m
 
 FUSE_CUTS  ?= 100
@@ -185,7 +186,7 @@ delivery-java: build ## delivery to Kafka and OpenSearch, and files of ORC in Ap
 simulation: ## three nodes in simulated time: partitions, power cuts, clocks that jump; RUNNEL_SIM_SEED=N repeats one cluster
 	$(GO) run ./internal/testkit/seeded/overlay bin/seeded
 	CGO_ENABLED=0 RUNNEL_SIM_PARTITIONS=$(SIM_PARTITIONS) RUNNEL_SIM_POWER_CUTS=$(SIM_POWER_CUTS) RUNNEL_SIM_TIER_WORLDS=$(SIM_TIER_WORLDS) RUNNEL_SIM_QUEUE_WORLDS=$(SIM_QUEUE_WORLDS) \
-		RUNNEL_SIM_CLIENT_WORLDS=$(SIM_CLIENT_WORLDS) RUNNEL_SIM_MIRROR_WORLDS=$(SIM_MIRROR_WORLDS) \
+		RUNNEL_SIM_CLIENT_WORLDS=$(SIM_CLIENT_WORLDS) RUNNEL_SIM_MIRROR_WORLDS=$(SIM_MIRROR_WORLDS) RUNNEL_SIM_LIVENESS_WORLDS=$(SIM_LIVENESS_WORLDS) \
 		$(GO) test -tags grpcnotrace,integration,seeded -overlay bin/seeded/overlay.json -vet=off -count=1 -timeout $(SIM_TIMEOUT) -v -run '^TestSimulation(WithTier)?$$' $(addprefix ./,$(SIM_PACKAGE))
 
 torture: export RUNNEL_SEED ?= random
@@ -199,7 +200,7 @@ torture: build ## the fault tests and the simulations at ten times the size of t
 	done
 	RUNNEL_POWER_CUTS=$(CUTS) $(GO) test -tags integration -count=1 -timeout 60m -v -run PowerCut ./node/...
 	$(MAKE) simulation SIM_TIMEOUT=6h SIM_PARTITIONS=$$((10 * $(SIM_PARTITIONS))) SIM_POWER_CUTS=$$((10 * $(SIM_POWER_CUTS))) SIM_TIER_WORLDS=$$((10 * $(SIM_TIER_WORLDS))) SIM_QUEUE_WORLDS=$$((10 * $(SIM_QUEUE_WORLDS))) \
-		SIM_CLIENT_WORLDS=$$((10 * $(SIM_CLIENT_WORLDS))) SIM_MIRROR_WORLDS=$$((10 * $(SIM_MIRROR_WORLDS)))
+		SIM_CLIENT_WORLDS=$$((10 * $(SIM_CLIENT_WORLDS))) SIM_MIRROR_WORLDS=$$((10 * $(SIM_MIRROR_WORLDS))) SIM_LIVENESS_WORLDS=$$((10 * $(SIM_LIVENESS_WORLDS)))
 	$(MAKE) simulation SIM_PACKAGE=raftlog
 
 planted: ## deliberate bugs, each of which a test must catch; PART=1/3 for a third

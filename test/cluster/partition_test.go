@@ -35,7 +35,7 @@ func TestPartition(t *testing.T) {
 		{
 			"a leader and one other do not reach each other, the third reaches both",
 			func(leader, a, _ int) { c.net.part(leader, a) },
-			func(_, _, b int) []int { return []int{b} }, // a node that can not reach a leader passes nothing on by others
+			func(int, int, int) []int { return []int{1, 2, 3} },
 		},
 		{
 			"two that do not lead the metadata do not reach each other",
@@ -43,7 +43,7 @@ func TestPartition(t *testing.T) {
 				m := c.leader(metadata)
 				c.net.part(m%founders+1, (m+1)%founders+1)
 			},
-			func(int, int, int) []int { return []int{c.leader(metadata)} },
+			func(int, int, int) []int { return []int{1, 2, 3} },
 		},
 	} {
 		leader := c.leads()

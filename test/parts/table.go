@@ -48,7 +48,7 @@ var (
 // plantedPackages are the packages in internal/lib/planted/suites.txt.
 var plantedPackages = []string{
 	"storage", "raftlog", "cluster/controller", "kv", "broker", "api/internal/nodetest", "test/client", "node",
-	"service/queuesvc/internal/simulation", "test/damage", "test/clientsim",
+	"service/queuesvc/internal/simulation", "test/damage", "test/clientsim", "test/liveness",
 }
 
 // clientFiles returns the inputs of the client suites in the given folders of test/clients.
@@ -104,6 +104,10 @@ var parts = []part{
 		command: "make simulation SIM_PACKAGE=test/clientsim", packages: []string{"test/clientsim", "internal/testkit/seeded"},
 	},
 	{
+		name: "simulation-links", about: "the same for whole nodes under every pattern of broken links, and slow or full nodes",
+		command: "make simulation SIM_PACKAGE=test/liveness", packages: []string{"test/liveness", "internal/testkit/seeded"},
+	},
+	{
 		name: "simulation-mirrors", about: "the same for a mirror between two clusters, and its promotion",
 		command:  "make simulation SIM_PACKAGE=service/mirrorsvc/internal/nodetest",
 		packages: []string{"service/mirrorsvc/internal/nodetest", "internal/testkit/seeded"},
@@ -124,6 +128,7 @@ var parts = []part{
 	{
 		name: "cluster", about: "three nodes in network namespaces: kills, partitions, failing disks",
 		command: ".ci/unskipped make -o build cluster", packages: []string{"test/cluster"}, server: streamsOnly,
+		files: []string{"deploy/haproxy", "deploy/prometheus"},
 	},
 	{
 		name: "tier", about: "tiered storage on an S3 server, with kills, outages and a full disk",
