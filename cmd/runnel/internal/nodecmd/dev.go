@@ -360,7 +360,7 @@ func NodeFailure(cfg *config.Node, err error) error {
 	case errors.Is(err, storage.ErrLocked):
 		return &cli.Failure{Code: cli.ExitLocked, Err: fmt.Errorf("the data directory %s is in use by another process", cfg.DataDir), Hint: "Stop that process, or choose another directory with --data-dir."}
 	case errors.Is(err, storage.ErrDiskFull):
-		return &cli.Failure{Code: cli.ExitDiskFull, Err: fmt.Errorf("the disk of %s is full: %w", cfg.DataDir, err), Hint: "No acknowledged data was lost. Free disk space and restart the node."}
+		return &cli.Failure{Code: cli.ExitDiskFull, Err: fmt.Errorf("the disk of %s is full: %w", cfg.DataDir, err), Hint: "No acknowledged data was lost. Free disk space and restart the node. If all files on the disk are Runnel's, see docs/operations/full-disk.md."}
 	case errors.Is(err, storage.ErrCorrupt):
 		return &cli.Failure{
 			Code: cli.ExitCorrupt, Err: fmt.Errorf("corrupt data in %s: %w", cfg.DataDir, err),
