@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/core/damage"
 	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/node"
 )
@@ -55,10 +56,7 @@ func TestEvictionKeepsTheLastGoodCopy(t *testing.T) {
 			m := newMounts(t)
 			simulate(t, 1, current, m.evictAfter(2*time.Minute), func(c *cluster) {
 				object := m.upload(c)
-				data, err := os.ReadFile(object)
-				c.check(err)
-				data[bytes.LastIndex(data, []byte("<record"))] ^= 1 // in the last shard
-				c.check(os.WriteFile(object, data, 0o600))
+				c.flipRecord(object) // in the last shard
 				if damagedLocally {
 					n := 0
 					for c.acknowledged()[n].Shard != 0 {
@@ -123,5 +121,60 @@ func TestObjectThatANodeWithoutAReplicaCanReadIsNotLost(t *testing.T) {
 				c.t.Fatalf("with lost = %t, accepted %v: %v", lost, accepted, err)
 			}
 		}
+	})
+}
+
+// flipRecord corrupts the last record of an object, and leaves its index intact.
+func (c *cluster) flipRecord(object string) {
+	data, err := os.ReadFile(object)
+	c.check(err)
+	data[bytes.LastIndex(data, []byte("<record"))] ^= 1
+	c.check(os.WriteFile(object, data, 0o600))
+}
+
+func TestOneNodeVerifiesTheRecordsOfAnObject(t *testing.T) {
+	m := newMounts(t)
+	simulate(t, 3, current, m.evictAfter(10*time.Second), func(c *cluster) {
+		object := m.upload(c)
+		c.awaitTier("an eviction", evicted)
+		c.flipRecord(object)
+		var findings []damage.Finding
+		for _, r := range c.verify() {
+			findings = append(findings, r.Findings...)
+		}
+		if len(findings) != 1 || !strings.Contains(findings[0].Problem, "of its 100 records; accepting the loss also drops the other") {
+			c.t.Fatalf("the findings are %+v", findings)
+		}
+		c.acceptLoss(c.within(findings[0].Lost))
+	})
+}
+
+func TestScrubberReadsTieredRecordsAtItsRate(t *testing.T) {
+	m, period := newMounts(t), time.Duration(-1)
+	simulate(t, 1, current, func(cfg *node.Config) {
+		m.evictAfter(5 * time.Second)(cfg)
+		cfg.Broker.ScrubPeriod, cfg.Broker.ScrubTierRate = period, 2000 // an object takes about 33 seconds
+	}, func(c *cluster) {
+		for count := range int64(2) {
+			c.put(100)
+			c.awaitTier("an eviction", func(s broker.TierStats) bool { return s.EvictedBytes > (100*count+50)*recordBytes })
+		}
+		objects, err := filepath.Glob(filepath.Join(m.dir, "*/*/*/*"))
+		c.check(err)
+		wantFound := func(when string, want int) {
+			c.t.Helper()
+			if found := c.nodes[0].broker().Repair().Known(c.t.Context())[0].Findings; len(found) != want {
+				c.t.Fatalf("%s, the scrubber has found %+v in %d objects, want %d", when, found, len(objects), want)
+			}
+		}
+		for _, object := range objects {
+			c.flipRecord(object)
+		}
+		c.restart(func() { period = time.Minute })
+		time.Sleep(30 * time.Second)
+		wantFound("after 30 s", 1)
+		c.restart(func() {})
+		time.Sleep(10 * time.Second)
+		wantFound("after a restart", 2) // a pass that began again would still be pausing after the first
 	})
 }

@@ -4,11 +4,15 @@ package damage
 
 import (
 	"bytes"
+	"path"
 	"runtime/debug"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/core/damage"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/storage/faultfs"
@@ -49,6 +53,39 @@ func TestSharedTableIsRebuiltAfterLongVerifications(t *testing.T) {
 			c.t.Errorf("the verifications took only %v, so none of them expired", took)
 		}
 		slow.Store(false)
+		c.verifyWhole()
+	})
+}
+
+func TestPostponedAcceptanceCoversNoLaterLoss(t *testing.T) {
+	testenv.Slow(t)
+	simulate(t, 1, current, nil, func(c *cluster) {
+		only := c.nodes[0]
+		c.check(only.broker().CreateStream(c.t.Context(), broker.StreamSpec{Name: "other", Shards: 1}))
+		c.put(20)
+		for range 2000 { // their rows fill several blocks of the table
+			_, err := only.broker().Put(c.t.Context(), "other", []broker.PutRecord{{PartitionKey: "k", Data: []byte("x")}})
+			c.check(err)
+		}
+		c.damageTables(only, flip, blockSpace)
+		c.lost()
+		if accepted, err := only.broker().Repair().AcceptLoss(c.t.Context(), "other"); err != nil || len(accepted) > 0 {
+			c.t.Fatalf("accepted %v although the table cannot be replaced yet: %v", accepted, err)
+		}
+		tables := only.tablesOf(blockSpace)
+		c.restart(func() {
+			for _, table := range tables {
+				only.inflict(flip, only.files(path.Base(table.path))[0]) // in its middle
+			}
+		})
+		c.lost()
+		_, err := only.broker().Repair().AcceptLoss(c.t.Context(), "s")
+		c.check(err)
+		if left := c.lost(); !slices.ContainsFunc(left, func(g damage.Gap) bool { return g.Stream == "other" }) {
+			c.t.Fatalf("%v is left; want the later loss of the other stream", left)
+		}
+		_, err = only.broker().Repair().AcceptLoss(c.t.Context(), "other")
+		c.check(err)
 		c.verifyWhole()
 	})
 }

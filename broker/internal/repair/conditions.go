@@ -41,7 +41,7 @@ func (s *Service) conditions() (all []health.Condition) {
 		if e.Class == ledger.Object {
 			c.Kind, c.Message, c.Remedy = health.TierObjectMissing, "an object is missing or corrupt: "+e.Cause, `Put the object back, then run "runnel cluster verify".`
 			if len(e.Lost) > 0 {
-				c.Message += "; it held " + e.Lost[0].String()
+				c.Message += "; it held " + e.Lost[0].String() + "; " + e.Result
 				c.Remedy += fmt.Sprintf(` If it is gone for good, run "%s".`, damage.AcceptCommand(e.Lost[0].Stream))
 			}
 		}

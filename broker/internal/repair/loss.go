@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
+	"github.com/runnel-io/runnel/broker/internal/salvage"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/core/damage"
@@ -39,6 +40,9 @@ func (o *outcome) stored() {
 // postpone records that the placeholders so far were dropped, so their records still cannot be passed.
 func (o *outcome) postpone() {
 	o.lost.Join(o.passed)
+	if !o.passed.Empty() {
+		o.accept.postpone(o.passed)
+	}
 	o.passed, o.postponed = gapList{}, o.postponed || !o.passed.Empty()
 }
 
@@ -48,14 +52,31 @@ func (o *outcome) concern(group uint32) {
 	}
 }
 
-func (o *outcome) accepts(id stream.StreamID) bool {
-	return o.accept != nil && (o.accept.stream == id || slices.Contains(o.acceptedBefore, id))
+// accepts reports whether lost blocks of a stream may be passed over. An acceptance that was postponed covers
+// only the records that were lost at its time.
+func (o *outcome) accepts(group uint32, id stream.StreamID, lost []salvage.Block) bool {
+	isNew := func(b salvage.Block) bool {
+		return !o.accept.covers(ledger.Range{Group: group, Shard: b.Shard, First: b.First, Last: b.Last})
+	}
+	return o.accept != nil && (o.accept.stream == id || slices.Contains(o.acceptedBefore, id) && !slices.ContainsFunc(lost, isNew))
 }
 
 // acceptance is an operator's permission to replace a stream's lost records with placeholders.
 type acceptance struct {
 	stream   stream.StreamID
 	accepted gapList
+	// postponed is ledger.Entry.AcceptedRanges of the subject that is being repaired.
+	postponed []ledger.Range
+}
+
+func (a *acceptance) covers(r ledger.Range) bool { return slices.ContainsFunc(a.postponed, r.Within) }
+
+func (a *acceptance) postpone(gaps gapList) {
+	for _, g := range gaps.all {
+		if r := (ledger.Range{Group: g.group, Shard: g.shard, First: g.first, Last: g.last}); !a.covers(r) {
+			a.postponed = append(a.postponed, r)
+		}
+	}
 }
 
 func (s *Service) describe(ctx context.Context, list gapList, accepted bool) []damage.Gap {
@@ -109,7 +130,9 @@ func (s *Service) handleAccept(ctx context.Context, id stream.StreamID) ([]damag
 		open = len(entries)
 		for _, e := range entries {
 			if e.Class == ledger.File || e.Class == ledger.Table || e.Class == ledger.Object {
+				accept.postponed = slices.Clone(e.AcceptedRanges)
 				_ = s.attempt(ctx, e.Subject, accept) // what remains stays in the ledger
+				s.ledger.Update(e.Subject, func(e *ledger.Entry) { e.AcceptedRanges = accept.postponed })
 			}
 		}
 	}

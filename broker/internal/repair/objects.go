@@ -21,22 +21,29 @@ import (
 // eachObject calls each for a group's objects that must exist. No iterator is open during a call, which
 // may take long.
 func (s *Service) eachObject(group uint32, each func(tierstate.Object) error) error {
+	return s.eachObjectFrom(group, nil, func(_ []byte, o tierstate.Object) error { return each(o) })
+}
+
+// eachObjectFrom is eachObject for the rows from a key on. It also passes the key at which to continue.
+func (s *Service) eachObjectFrom(group uint32, from []byte, each func(next []byte, o tierstate.Object) error) error {
 	lo, hi := key.GroupStateBounds(group)
+	lo = least(greatest(lo, from), hi)
 	for more := true; more; {
 		it, err := s.store.NewIter(lo, hi)
 		if err != nil {
 			return err
 		}
 		var objects []tierstate.Object
+		var nextKeys [][]byte
 		for more = it.First(); more && err == nil && len(objects) < tierstate.MaxObjects; more = it.Next() {
 			o, ok, rowErr := tierstate.ParseRow(group, it.Key(), it.Value())
 			if lo, err = after(it.Key()), rowErr; ok && (o.State == tierstate.Stored || o.State == tierstate.Evicted && !o.Lost()) {
-				objects = append(objects, o)
+				objects, nextKeys = append(objects, o), append(nextKeys, lo)
 			}
 		}
 		err = errors.Join(err, it.Close())
 		for i := 0; i < len(objects) && err == nil; i++ {
-			err = each(objects[i])
+			err = each(nextKeys[i], objects[i])
 		}
 		if err != nil {
 			return err
@@ -86,11 +93,11 @@ func (s *Service) repairObject(ctx context.Context, what ledger.Subject, out *ou
 	if g == nil || o == nil || err != nil {
 		return err
 	}
-	call := objectCall(o.Ref(g.ID))
-	if intact, err := s.handleObject(ctx, call); intact || err != nil {
+	found, err := tier.Survey(ctx, s.cfg.Tier, o.Ref(g.ID))
+	if stream.CodeOf(err) != stream.CodeCorrupt {
 		return err
 	}
-	if err := s.confirmLost(ctx, g.ID, call); err != nil {
+	if err := s.confirmLost(ctx, g.ID, objectCall(o.Ref(g.ID))); err != nil {
 		return err
 	}
 	if o.State == tierstate.Stored {
@@ -99,13 +106,21 @@ func (s *Service) repairObject(ctx context.Context, what ledger.Subject, out *ou
 		}
 		return s.giveUp(ctx, g.ID, tierstate.Discard, *o)
 	}
-	if !out.accepts(o.Stream) {
-		out.lost.Add(g.ID, contentsOf(g, *o)...)
+	if lost := contentsOf(g, *o); !out.accepts(g.ID, o.Stream, lost) {
+		if out.lost.Add(g.ID, lost...); found.Intact > 0 && len(lost) > 0 {
+			return fmt.Errorf("%w of %d of its %d records; accepting the loss also drops the other %d, so read them first",
+				ledger.ErrLost, found.Records-found.Intact, found.Records, found.Intact)
+		}
 		return nil
 	}
 	if err = s.giveUp(ctx, g.ID, tierstate.Lose, *o); err == nil {
 		out.passed.Add(g.ID, contentsOf(g, *o)...)
 		out.stored()
+		// A follower must not find the object again before it has applied the command.
+		err = poll(ctx, func() bool {
+			listed, err := s.findObject(g.ID, what.Name)
+			return listed == nil || err != nil
+		})
 	}
 	return err
 }

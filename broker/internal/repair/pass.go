@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/repair/internal/ledger"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/internal/core/damage"
 	"github.com/runnel-io/runnel/internal/core/tier"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -31,6 +33,9 @@ type pass struct {
 	// pace is called with the bytes that were read, and step whenever at has advanced. Both may be nil.
 	pace func(bytes int) error
 	step func()
+	// tierRate, if it is positive, makes the pass download this node's share of the tiered objects at so many
+	// bytes per second.
+	tierRate int64
 
 	partial bool // some data could not be found, because a table is damaged
 
@@ -87,6 +92,9 @@ func (p *pass) estimate(tables []damage.Table, files []damage.File) {
 	for _, g := range p.s.cfg.Groups.All() {
 		if totals, err := tierstate.ReadTotals(p.s.store, g.ID); err == nil && p.group == 0 && g.ID > p.at.Group {
 			p.total.Add(totals.Objects * objectCost)
+			if p.tierRate > 0 {
+				p.total.Add(totals.Bytes / int64(max(1, len(p.s.cluster.Topology().Replicas(g.ID)))))
+			}
 		}
 	}
 }
@@ -157,20 +165,29 @@ func (s *Service) checkOwnFiles() error {
 }
 
 // checkObjects reads the index of each tiered object. Every replica does so: leadership may move during a
-// pass, and each node has its own access to the object store.
+// pass, and each node has its own access to the object store. Only one of them reads the records.
 func (p *pass) checkObjects(ctx context.Context, scrub damage.Scrub) error {
+	var due time.Time // of the next download
 	for _, g := range p.s.cfg.Groups.All() {
 		if g.ID <= p.at.Group {
 			continue
 		}
 		err := p.s.eachObject(g.ID, func(o tierstate.Object) error {
-			if err := tier.Check(ctx, p.s.cfg.Tier, o.Ref(g.ID)); stream.CodeOf(err) == stream.CodeCorrupt {
+			check, bytes := tier.Check, 0
+			if p.tierRate > 0 && p.s.readsObject(g.ID, o) {
+				check, bytes = tier.Verify, int(o.Bytes)
+				if err := retry.Wait(ctx, time.Until(due)); err != nil {
+					return err
+				}
+				due = time.Now().Add(downloadTime(o, p.tierRate))
+			}
+			if err := check(ctx, p.s.cfg.Tier, o.Ref(g.ID)); stream.CodeOf(err) == stream.CodeCorrupt {
 				p.found(ctx, ledger.Subject{Class: ledger.Object, Number: uint64(g.ID), Name: o.Name(g.ID)}, err)
 			} else if err != nil {
 				return err
 			}
 			p.objects.Add(1)
-			return scrub.Pace(objectCost)
+			return scrub.Pace(objectCost + bytes)
 		})
 		if damage.Physical(err) {
 			p.partial = true

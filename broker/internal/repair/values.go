@@ -264,7 +264,7 @@ func (s *Service) reconstruct(ctx context.Context, row salvage.Row, silent error
 		return nil, silent
 	}
 	missing := row.Missing()
-	if len(missing) > 0 && !out.accepts(row.Key.Shard.Stream) {
+	if len(missing) > 0 && !out.accepts(row.Key.Group, row.Key.Shard.Stream, missing) {
 		out.lost.Add(row.Key.Group, missing...)
 		return nil, ledger.ErrLost
 	}

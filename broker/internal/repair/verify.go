@@ -48,6 +48,16 @@ type jobs struct {
 	mu      sync.Mutex
 	byID    map[string]*job
 	running int
+	// tierRate is pass.tierRate of each verification.
+	tierRate int64
+}
+
+// SetVerifyTierRate makes the verifications of s download tiered objects at a rate in bytes per second, unless
+// it is negative.
+func SetVerifyTierRate(s *Service, rate int64) {
+	s.jobs.mu.Lock()
+	defer s.jobs.mu.Unlock()
+	s.jobs.tierRate = rate
 }
 
 type job struct {
@@ -142,7 +152,7 @@ func (s *Service) jobFor(c verifyCall) (*job, error) {
 	if all.byID == nil {
 		all.byID = map[string]*job{}
 	}
-	j := &job{pass: pass{s: s, group: c.Group}, repairsBefore: s.repairs.Load(), asked: make(chan struct{}, 1), done: make(chan struct{})}
+	j := &job{pass: pass{s: s, group: c.Group, tierRate: all.tierRate}, repairsBefore: s.repairs.Load(), asked: make(chan struct{}, 1), done: make(chan struct{})}
 	all.byID[c.ID] = j
 	all.running++
 	ctx, cancel := context.WithCancel(s.cluster.Context())

@@ -17,6 +17,13 @@ const (
 // DefaultScrubPeriod is the time in which a node reads all of its data.
 const DefaultScrubPeriod = 7 * 24 * time.Hour
 
+// The default rates at which a node downloads tiered objects to check them, in bytes per second. Object stores
+// can charge for each byte, and the scrubber runs without being asked.
+const (
+	DefaultScrubTierRate  = 256 << 10
+	DefaultVerifyTierRate = 64 << 20
+)
+
 // Roster lets a node find its cluster when its metadata is unreadable.
 type Roster struct {
 	Version int               `json:"Version"`

@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/runnel-io/runnel/stream"
@@ -9,6 +10,40 @@ import (
 // Verify downloads an object and checks every byte of it.
 func Verify(ctx context.Context, store Source, ref Ref) error {
 	return Scan(ctx, store, ref, func(stream.ShardID, stream.Block, uint64) error { return nil })
+}
+
+// Tally counts the records of an object, and those that can be read.
+type Tally struct{ Records, Intact uint64 }
+
+// Survey is like Verify, but continues after a corrupt page, to count the records that can still be read.
+// The counts are 0 if the index is unreadable.
+func Survey(ctx context.Context, store Source, ref Ref) (t Tally, damaged error) {
+	x, err := readIndex(ctx, store, ref)
+	if err != nil {
+		return t, err
+	}
+	for _, c := range x.chunks {
+		t.Records += uint64(c.records)
+	}
+	d := download{store: store, name: ref.Name, end: ref.indexOffset()}
+	defer d.close()
+	var loaded contents
+	var buffer []byte
+	for p := (page{}); p.to < len(x.chunks); {
+		p = x.pageOf(p.to)
+		stored := loaded.prepare(p, &buffer)
+		if err := d.read(ctx, stored); err != nil {
+			return t, err
+		}
+		if err := loaded.parse(x, p, stored); err != nil {
+			damaged = cmp.Or(damaged, corrupt(ref.Name, err))
+			continue
+		}
+		for _, c := range x.chunks[p.from:p.to] {
+			t.Intact += uint64(c.records)
+		}
+	}
+	return t, damaged
 }
 
 // Check verifies only an object's index, with one small request. It shows that the object exists and

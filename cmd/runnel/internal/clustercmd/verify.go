@@ -17,8 +17,9 @@ func newClusterVerify(std cli.Stdio) *cobra.Command {
 	r := newClusterCmd(std, "")
 	cmd := &cobra.Command{
 		Use: "verify", Short: "Check all stored data now, and repair what is damaged", Args: cobra.NoArgs,
-		Long: `Make every node read all of its data at the speed of its disk, check that its tiered objects exist, and repair damage
-from other copies. The nodes keep serving. It also works on a standalone node.
+		Long: `Make every node read all of its data at the speed of its disk, and repair damage from other copies. The nodes keep
+serving. It also works on a standalone node. Each tiered object is downloaded by one node, at that node's
+--verify-tier-rate; the object store may charge for this.
 
 The command has no time limit, and waits 30 seconds for a node that stops responding. The nodes stop a minute after
 Ctrl-C. The exit code is 0 if all data is intact or was repaired, 7 if damage remains, and 3 if a node was not checked.`,

@@ -23,6 +23,13 @@ func (c Command) AcceptLoss(ctx context.Context, name string, confirmed bool) er
 		return c.conclude(name, []lostRange{}, nodes)
 	}
 	printRanges(c.Err, lostHeading, lost, more)
+	for _, r := range nodes {
+		for _, f := range r.Findings { // they say if intact records are dropped too
+			if len(f.Lost) > 0 {
+				fmt.Fprintf(c.Err, "node %s, %s: %s\n", r.label(), f.Subject, f.Problem)
+			}
+		}
+	}
 	if !confirmed {
 		if err := cli.Confirm(ctx, c.In, c.Err, "Readers and backups will skip the lost records. This cannot be undone.", name); err != nil {
 			return err

@@ -73,12 +73,27 @@ type Entry struct {
 	MoreLost int          `json:"MoreLost,omitempty"`
 	// Accepted lists streams whose loss is accepted, but which share the damaged part of a table with other streams.
 	Accepted []stream.StreamID `json:"Accepted,omitempty"`
+	// AcceptedRanges limits that to the records that were lost at the time.
+	AcceptedRanges []Range `json:"AcceptedRanges,omitempty"`
 	// Erased is set once a replica is being copied again.
 	Erased bool `json:"Erased,omitempty"`
 
 	Due      time.Time `json:"-"` // of the next attempt
 	failures int
 	reports  int
+}
+
+// Range is the records of a shard in a group from First to Last, inclusive.
+type Range struct {
+	Group uint32          `json:"Group"`
+	Shard stream.ShardID  `json:"Shard"`
+	First stream.Position `json:"First"`
+	Last  stream.Position `json:"Last"`
+}
+
+// Within reports whether outer has all records of r.
+func (r Range) Within(outer Range) bool {
+	return r.Group == outer.Group && r.Shard == outer.Shard && outer.First <= r.First && r.Last <= outer.Last
 }
 
 // Concerns reports whether a group may have unrepaired bytes in a file or table.
@@ -100,9 +115,10 @@ const (
 
 // ledgerFile is the content of damage.LedgerFile. It is outside Pebble, whose tables may be what is damaged.
 type ledgerFile struct {
-	Version int      `json:"Version"`
-	Scrub   Progress `json:"Scrub"`
-	Entries []Entry  `json:"Entries"`
+	Version int          `json:"Version"`
+	Scrub   Progress     `json:"Scrub"`
+	Tier    TierProgress `json:"Tier,omitzero"`
+	Entries []Entry      `json:"Entries"`
 }
 
 // Ledger is safe for concurrent use.
@@ -114,6 +130,7 @@ type Ledger struct {
 	mu      sync.Mutex
 	entries map[Subject]Entry
 	scrub   Progress
+	tier    TierProgress
 	dropped int           // reports for which there was no room
 	changed chan struct{} // closed and replaced at each change
 }
@@ -131,7 +148,7 @@ func Load(store *storage.Store, log *slog.Logger) *Ledger {
 		log.Warn("cannot read the list of known damage; the scrubber starts a new pass", "version", file.Version, "error", err)
 		return l
 	}
-	l.scrub, l.saved = file.Scrub, b
+	l.scrub, l.tier, l.saved = file.Scrub, file.Tier, b
 	for _, e := range file.Entries {
 		if e.Class != Node && slices.Contains(Classes, e.Class) { // a start checks the node's own files
 			l.entries[e.Subject] = e
@@ -309,8 +326,23 @@ func (l *Ledger) SetProgress(p Progress) {
 	l.notify()
 }
 
+// TierProgress returns the position of the scrubber's downloads.
+func (l *Ledger) TierProgress() TierProgress {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.tier
+}
+
+// SetTierProgress stores the position of the scrubber's downloads.
+func (l *Ledger) SetTierProgress(p TierProgress) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.tier = p
+	l.notify()
+}
+
 func (l *Ledger) encode() []byte {
-	b, _ := json.Marshal(ledgerFile{Version: 1, Scrub: l.Progress(), Entries: l.All()}) // plain data
+	b, _ := json.Marshal(ledgerFile{Version: 1, Scrub: l.Progress(), Tier: l.TierProgress(), Entries: l.All()}) // plain data
 	return b
 }
 
@@ -352,6 +384,16 @@ type Progress struct {
 	Table uint64 `json:"Table"`
 	File  uint32 `json:"File"`
 	Group uint32 `json:"Group"`
+}
+
+// TierProgress is the position of a pass over the records of tiered objects, which can take many periods.
+type TierProgress struct {
+	// BegunMs is when the current pass began, or the last one if Running is false.
+	BegunMs int64 `json:"BegunMs"`
+	Running bool  `json:"Running"`
+	// Group and Key locate the row of the next object.
+	Group uint32 `json:"Group"`
+	Key   []byte `json:"Key,omitempty"`
 }
 
 // The results of an attempt that change when the next one is due.
