@@ -23,6 +23,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/streamcopy"
 	"github.com/runnel-io/runnel/broker/internal/streamimport"
 	"github.com/runnel-io/runnel/broker/internal/throttle"
+	"github.com/runnel-io/runnel/broker/internal/unread"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/cluster/controller"
@@ -47,6 +48,7 @@ type Broker struct {
 	control     *control.Service
 	balance     *balance.Service
 	caps        *capping.Service
+	unread      *unread.Service
 	ingest      *ingest.Service
 	fetch       *fetch.Service
 	coordinator *coordinator.Service
@@ -80,8 +82,10 @@ func Open(ctx context.Context, cfg Config, deps Deps) (*Broker, error) {
 	running := b.cluster.Context()
 	b.control.Start()
 	b.repair.Start()
+	b.cluster.Go(func() { repair.ScrubTier(running, b.repair, cmp.Or(b.cfg.ScrubTierRate, damage.DefaultScrubTierRate)) })
 	b.cluster.Go(func() { b.cleanupLoop(running) })
 	b.cluster.Go(func() { b.caps.Run(running) })
+	b.cluster.Go(func() { b.unread.Run(running) })
 	b.cluster.Go(func() { deliveries.New(b.cluster, b.control, b.coordinator).Run(running) })
 	if !b.cluster.Standalone() {
 		b.cluster.Go(func() { b.controller.Run(running) })
@@ -126,7 +130,9 @@ func assemble(cfg Config, deps Deps) *Broker {
 		UnlimitedConsumers: cfg.UnlimitedConsumers,
 		Peer:               func(node string) fetch.Peer { return deps.Peers.Peer(node) },
 	})
-	b.caps = capping.New(b.groups, b.control, b.fetch.Views())
+	b.unread = unread.New(b.groups, b.control, b.fetch.Views())
+	b.groups.BeforeCrowdedTrim = b.unread.BeforeCrowdedTrim
+	b.caps = capping.New(b.groups, b.control, b.unread)
 	b.ingest = ingest.New(b.groups, b.throttle, b.keys, ingest.Config{
 		InFlightBytes: cfg.InFlightBytes, ParkedBytes: cfg.ParkedBytes, ReshardTimeout: cfg.reshardTimeout, Caps: b.caps,
 		Peer: func(node string) ingest.Peer { return deps.Peers.Peer(node) },
@@ -143,6 +149,7 @@ func assemble(cfg Config, deps Deps) *Broker {
 		Groups: b.groups, Controller: b.controller, Host: deps.Host, Kinds: deps.kinds(), Tier: deps.Tier, Node: deps.Node,
 		ScrubPeriod: cmp.Or(cfg.ScrubPeriod, damage.DefaultScrubPeriod), Views: b.fetch.Views(),
 	})
+	repair.SetVerifyTierRate(b.repair, cmp.Or(cfg.VerifyTierRate, damage.DefaultVerifyTierRate))
 	b.groups.Repair, b.export.AwaitRepair = b.repair, b.repair.Await
 	cluster.Handle(b.cluster, callService, b.handleService)
 	return b

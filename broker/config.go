@@ -85,6 +85,10 @@ type Config struct {
 	// ScrubPeriod is the time in which the node reads all of its data to find damage; 7 days. A negative
 	// period turns that off.
 	ScrubPeriod time.Duration
+	// ScrubTierRate and VerifyTierRate are the bytes per second at which the scrubber and a verification
+	// download this node's share of the tiered objects; 256 KiB and 64 MiB. With a negative rate they read
+	// only each object's index.
+	ScrubTierRate, VerifyTierRate int64
 
 	// TrimAfterClockJump lets the node delete expired records although its
 	// clock is more than an hour ahead of what was to be expected.

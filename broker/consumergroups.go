@@ -60,7 +60,11 @@ func (b *Broker) Checkpoint(ctx context.Context, name, group, member string, at 
 // Heartbeat joins a consumer group, stays in it, or leaves it. Errors: CodeNotFound if there is
 // no such stream, CodeLimitExceeded.
 func (b *Broker) Heartbeat(ctx context.Context, name, group string, beat Heartbeat) (GroupLeases, error) {
-	return b.coordinator.Heartbeat(ctx, name, group, beat)
+	leases, err := b.coordinator.Heartbeat(ctx, name, group, beat)
+	if err == nil {
+		b.unread.Leased(group, beat.Held, leases)
+	}
+	return leases, err
 }
 
 // GroupCreator is the ID of the member that CreateConsumerGroup adds for a moment.

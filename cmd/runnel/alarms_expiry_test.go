@@ -3,6 +3,7 @@ package main
 import (
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -85,9 +86,18 @@ func TestEarlyExpiryAlarms(t *testing.T) {
 			n.Restart(func(cfg *node.Config) { cfg.Admin, cfg.DisabledServices = nil, []string{"sql"} })
 		}
 		putSix()
+		time.Sleep(3 * time.Second)
+		for _, n := range nodes {
+			n.Stop()
+		}
+		var starting sync.WaitGroup // none is ready without a majority
+		for _, n := range nodes {
+			starting.Go(func() { n.Restart() })
+		}
+		starting.Wait()
 		got, remedy := overtakenReaders(t)
-		want := []string{"SQL application a on s", "SQL application unused on s", "consumer group delivery.d.", "consumer group lambda."}
-		if !slices.EqualFunc(got, want, strings.HasPrefix) {
+		want := []string{"SQL application a on s", "SQL application unused on s", "delivery stream d on s", "trigger f on s"}
+		if !slices.Equal(got, want) {
 			t.Fatalf("overtaken readers: %q, want %q", got, want)
 		}
 		mustRun(t, strings.Replace(recommended(t, remedy), "SIZE", "2MiB", 1))
@@ -114,8 +124,12 @@ func TestTriggerBehindRetentionAlarms(t *testing.T) {
 		mustRun(t, putOne)
 		ahead.Add(int64(25 * time.Hour))
 		mustRun(t, putOne, "function trigger set f s --enabled on")
-		applyRemedy(t, awaitAlarm(t, health.TriggerStalled, "fell behind the stream's retention"))
+		stalled := awaitAlarms(t, health.ExpiredUnread, health.TriggerStalled)[1]
+		if !strings.Contains(stalled.Seen, "fell behind the stream's retention") {
+			t.Errorf("the alarm is %q", stalled.Seen)
+		}
+		mustRun(t, recommended(t, stalled.Do))
 		time.Sleep(10 * time.Second) // the next check must not raise it again
-		awaitAlarms(t)
+		awaitAlarm(t, health.ExpiredUnread, "before trigger f had finished them")
 	})
 }

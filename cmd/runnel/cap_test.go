@@ -35,6 +35,11 @@ func TestCap(t *testing.T) {
 	must(t, "x\n", "put", "orders", "--random-key", "--region", "eu-west-1")
 
 	shows("cap account 000000000000 --size 2GiB --when-full expire", `\(expire\) +all`)
+	for _, command := range []string{"cap account 000000000000 --size 2GiB", "cap stream orders --region eu-west-1 --size 1GiB"} {
+		if o := run(command); !strings.Contains(o.err, "orders throttles at its own cap, but its account's cap still deletes") {
+			t.Errorf("%s does not warn: %+v", command, o)
+		}
+	}
 	shows("cap account 000000000000 --regions us-west-2,eu-west-1", `2.0 GiB \(expire\) +eu-west-1,us-west-2`)
 	shows("stream describe orders --region eu-west-1", `stored +2.0 MiB\ncap +1.0 GiB \(throttle\)\naccount cap +2.0 GiB`)
 	shows("cap list --output json", `"whenFull": "expire"`)

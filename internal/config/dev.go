@@ -58,6 +58,8 @@ type Node struct {
 	DeliverySecrets string  // directory of their secrets, "" = none
 
 	ScrubPeriod time.Duration // negative if the scrubber is off
+	// ScrubTierRate and VerifyTierRate are in bytes per second, and negative for off.
+	ScrubTierRate, VerifyTierRate int64
 
 	Tier    Tier
 	Query   Query
@@ -184,7 +186,7 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 	d.addUnkept(s)
 	d.addMessaging(s)
 	d.addServices(s)
-	s.Add(scrubSetting(&d.ScrubPeriod))
+	d.addScrub(s)
 	s.Add(Setting{Name: "trace-to", Usage: "`URL` of an OpenTelemetry collector (OTLP over HTTP), e.g. http://127.0.0.1:4318 (default: no tracing)", Default: "", Parse: optionalURL(&d.TraceTo, "http", "https")})
 	s.Add(Setting{Name: "trace-sample", Usage: "`FRACTION` of requests to trace, 0 to 1; a request with a traceparent follows its parent's sampling decision", Default: "0.01", Parse: part(&d.TraceSample)})
 	s.Add(Setting{Name: "pprof", Usage: "`on|off`: serve /debug/pprof at the admin address", Default: "off", Bool: true, Parse: Switch(&d.Pprof)})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/kv"
@@ -34,6 +35,12 @@ func (t *triggers) Register(r *service.Registry) error {
 	r.WhileDisabled(standin.WatchUnattended(t.functions.env.Broker, standin.Work{
 		Service: supervise.Functions, Kind: health.TriggerStalled, Resources: "triggers", Count: t.countEnabled,
 	}))
+	b := t.functions.env.Broker
+	monitor := b.Cluster().Supervisor().Service(supervise.Functions)
+	b.Caps().AddReaders(func(ctx context.Context) (readers []caps.Reader, err error) {
+		monitor.Do(func() { readers, err = t.functions.mappings.Readers(ctx) }) // a panic must not reach the broker
+		return readers, err
+	})
 	return t.poller.RegisterMetrics(r.Metrics())
 }
 

@@ -7,10 +7,13 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/api/awsapi/kinesis"
+	"github.com/runnel-io/runnel/internal/core/caps"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/host/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/standin"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/control"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/dispatch"
 	"github.com/runnel-io/runnel/service/queuesvc/internal/kinesisapi"
@@ -41,6 +44,15 @@ func (s *Service) Register(r *service.Registry) error {
 	s.env.Mirrored.Add("queue", s.queues.Standbys())
 	server := &rpc.Server{Queues: s.queues, Home: s.env.Home, Stopping: s.env.Stopping}
 	runnelv1.RegisterQueueServiceServer(r.GRPC(server.Rules()), server)
+	r.WhileDisabled(standin.WatchUnattended(s.env.Broker, standin.Work{
+		Service: supervise.Queues, Kind: health.QueueStalled, Resources: "queues",
+		Count: func(context.Context) (int, error) { return len(s.queues.Reading()), nil },
+	}))
+	monitor := s.env.Broker.Cluster().Supervisor().Service(supervise.Queues)
+	s.env.Broker.Caps().AddReaders(func(ctx context.Context) (readers []caps.Reader, err error) {
+		monitor.Do(func() { readers, err = s.queues.Readers(ctx) }) // a panic must not reach the broker
+		return readers, err
+	})
 	return r.Metrics().Register(s.queues.Records.Collector())
 }
 

@@ -1,9 +1,15 @@
 package tablesvc
 
 import (
+	"context"
 	"fmt"
 
+	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/host/supervise"
+	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // conditions reports the tables whose changes cannot reach their streams, in the partitions that this
@@ -24,4 +30,22 @@ func (s *Service) conditions() (all []health.Condition) {
 		})
 	}
 	return all
+}
+
+// leaseReaders lists the applications of the KCL, for the alarm about records that expire unread.
+func (s *Service) leaseReaders(ctx context.Context) (readers []caps.Reader, err error) {
+	c := s.env.Broker.Cluster()
+	c.Supervisor().Service(supervise.Tables).Do(func() { // a panic must not reach the broker
+		readers, err = s.tables.LeaseReaders(ctx, store.Streams{Metadata: c.Metadata(), HasRecord: s.hasRecord})
+	})
+	return readers, err
+}
+
+func (s *Service) hasRecord(ctx context.Context, id stream.ShardID, seq stream.Sequence) (bool, error) {
+	part, err := s.env.Broker.ReadShard(ctx, broker.Place{Shard: id, Next: seq.Position}, 0, 1)
+	if err != nil || len(part.Blocks) == 0 {
+		return false, err
+	}
+	b := part.Blocks[0]
+	return b.First <= seq.Position && b.Block.Header().ArrivedMs/1000 == seq.ArrivedSec, nil
 }

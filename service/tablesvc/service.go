@@ -30,6 +30,7 @@ func (s *Service) Register(r *service.Registry) error {
 	s.registerGRPC(r)
 	s.env.Unkept.AddLister(s.tables.ListUnkept)
 	s.env.Broker.Cluster().Health().Add(s.conditions)
+	s.env.Broker.Caps().AddReaders(s.leaseReaders)
 	return registerMetrics(r.Metrics(), s.tables)
 }
 

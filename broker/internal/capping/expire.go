@@ -9,10 +9,10 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/meter"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
+	"github.com/runnel-io/runnel/broker/internal/unread"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/internal/core/logstore"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -34,8 +34,8 @@ func (svc *Service) freeSpace(ctx context.Context, rounds <-chan round) {
 	var warned, unpinned time.Time
 	for r := range rounds {
 		var errs []error
-		readers := sync.OnceValue(func() []caps.Reader {
-			all, err := svc.listReaders(ctx)
+		readers := sync.OnceValue(func() unread.Readers {
+			all, err := svc.unread.List(ctx)
 			errs = append(errs, err)
 			return all
 		})
@@ -63,7 +63,7 @@ func (svc *Service) freeSpace(ctx context.Context, rounds <-chan round) {
 
 // expireOldest moves a subject towards 15/16 of its cap, and never below. An account's other streams lose
 // records only if they exceed the cap without its video. Video gets what they leave, but at least 1/16.
-func (svc *Service) expireOldest(ctx context.Context, r round, l limit, readers []caps.Reader) (err error) {
+func (svc *Service) expireOldest(ctx context.Context, r round, l limit, readers unread.Readers) (err error) {
 	keepBytes, totalBytes := l.bytes-l.bytes/16, r.totals[l.subject].Bytes
 	if l.scope != wholeAccount {
 		return svc.expireDownTo(ctx, l, r.members[l.subject], keepBytes, totalBytes-keepBytes, readers)
@@ -80,7 +80,7 @@ func (svc *Service) expireOldest(ctx context.Context, r round, l limit, readers 
 	otherBytes := totalBytes - videoBytes
 	// The margin keeps live cameras from causing an expiry in every round.
 	if room := max(keepBytes-otherBytes, l.bytes/16); videoBytes > room+room/16 {
-		err = svc.expireDownTo(ctx, l, videos, room, videoBytes-room, nil)
+		err = svc.expireDownTo(ctx, l, videos, room, videoBytes-room, unread.Readers{})
 	}
 	if otherBytes > l.bytes {
 		buffered := min(r.totals[subject{directPuts, l.name}].Bytes, l.bytes/2)
@@ -90,7 +90,7 @@ func (svc *Service) expireOldest(ctx context.Context, r round, l limit, readers 
 }
 
 // expireDownTo applies one cutoff time to all groups, so a parent shard's records go before its children's.
-func (svc *Service) expireDownTo(ctx context.Context, l limit, streams []*metadata.Stream, keepBytes, excessBytes int64, readers []caps.Reader) error {
+func (svc *Service) expireDownTo(ctx context.Context, l limit, streams []*metadata.Stream, keepBytes, excessBytes int64, readers unread.Readers) error {
 	readings := svc.survey(ctx, streams, excessBytes).readings
 	var steps []meter.Step
 	for _, reading := range readings {
@@ -115,7 +115,7 @@ func (svc *Service) expireDownTo(ctx context.Context, l limit, streams []*metada
 				}
 			}
 			if len(call.Streams) > 0 {
-				call.Readers = slices.DeleteFunc(slices.Clone(readers), func(r caps.Reader) bool { return !slices.Contains(call.Streams, r.Stream) })
+				call.Readers = readers.Of(call.Streams)
 				_, errs[i] = cluster.AtLeader(ctx, svc.cluster, group, callExpire, call)
 				svc.measureSoon()
 			}
@@ -130,7 +130,7 @@ type expireCall struct {
 	Group    uint32            `json:"Group"`
 	Streams  []stream.StreamID `json:"Streams"`
 	BeforeMs int64             `json:"BeforeMs"`
-	Readers  []caps.Reader     `json:"Readers"`
+	unread.Readers
 	// Cap names the stream or account whose cap asks for it.
 	Cap       string `json:"Cap"`
 	OfAccount bool   `json:"OfAccount"`
@@ -139,13 +139,6 @@ type expireCall struct {
 
 var callExpire = cluster.Call[expireCall, cluster.Empty]{Name: "group.expire", Idempotent: true}
 
-func (c expireCall) limit() limit {
-	if c.OfAccount {
-		return limit{subject{wholeAccount, c.Cap}, c.CapBytes, true}
-	}
-	return limit{subject{oneStream, c.Cap}, c.CapBytes, true}
-}
-
 // handleExpire expires records even if it cannot count them or check their readers, because the cap
 // protects the disks. It returns those errors afterwards.
 func (svc *Service) handleExpire(ctx context.Context, c expireCall) (cluster.Empty, error) {
@@ -153,10 +146,8 @@ func (svc *Service) handleExpire(ctx context.Context, c expireCall) (cluster.Emp
 	if g == nil || !g.Coalescer.Serving() {
 		return cluster.Empty{}, cluster.ErrNoLeader
 	}
-	checkpoints, err := svc.checkpointsFor(ctx, g, c.Streams)
-	behind := g.readersBehind(ctx, svc.views, c, checkpoints)
 	// Report first: a proposal that fails may still be applied, and a retry would find no records.
-	svc.noteOvertaken(behind, c.limit())
+	err := svc.unread.BeforeCap(ctx, g.Group, c.Streams, c.Readers, c.BeforeMs, unread.Cap{Name: c.Cap, OfAccount: c.OfAccount, Bytes: c.CapBytes})
 	for _, id := range c.Streams {
 		if g.floorMs(id) >= c.BeforeMs { // the call is a retry
 			continue

@@ -14,7 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
-	"github.com/runnel-io/runnel/broker/internal/shardview"
+	"github.com/runnel-io/runnel/broker/internal/unread"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/core/caps"
@@ -28,7 +28,7 @@ type Service struct {
 	meta    *metadata.Machine
 	groups  *shardgroup.Service
 	control *control.Service
-	views   *shardview.Service
+	unread  *unread.Service
 	home    stream.Realm
 
 	decoded atomic.Pointer[decodedSet]
@@ -43,8 +43,6 @@ type Service struct {
 	horizons  map[stream.StreamID]int64 // of capped streams, at the last measurement
 	measured  chan struct{}             // closed and replaced after each measurement
 	refreshed chan struct{}             // not nil while LedSizes is being refreshed
-	readers   []func(context.Context) ([]caps.Reader, error)
-	overtaken map[readerOf]overtaking
 }
 
 type decodedSet struct {
@@ -55,20 +53,18 @@ type decodedSet struct {
 var noCaps caps.Set
 
 // New registers the service's peer calls and its conditions. The cluster must not be open yet.
-func New(groups *shardgroup.Service, ctl *control.Service, views *shardview.Service) *Service {
+func New(groups *shardgroup.Service, ctl *control.Service, alarms *unread.Service) *Service {
 	c := groups.Cluster()
 	svc := &Service{
-		cluster: c, meta: c.Metadata(), groups: groups, control: ctl, views: views, home: groups.Account().Realm(),
+		cluster: c, meta: c.Metadata(), groups: groups, control: ctl, unread: alarms, home: groups.Account().Realm(),
 		hurry: make(chan struct{}, 1), replicas: map[uint32]*replica{}, measured: make(chan struct{}),
-		overtaken: map[readerOf]overtaking{},
 	}
 	svc.SetLogCaps(logstore.Caps{})
 	cluster.Handle(c, callMeasure, svc.handleMeasure)
 	cluster.Handle(c, callExpire, svc.handleExpire)
 	cluster.Handle(c, callHorizon, svc.handleHorizon)
-	cluster.Handle(c, callCheckpoints, svc.handleCheckpoints)
 	c.Health().Add(svc.conditions)
-	c.Health().Add(svc.unreadConditions)
+	alarms.CapHolds = svc.capHolds
 	return svc
 }
 

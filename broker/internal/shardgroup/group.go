@@ -87,7 +87,7 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 	if err != nil {
 		return nil, err
 	}
-	store, log := svc.cluster.Store(), svc.log.With("group", r.ID)
+	log := svc.log.With("group", r.ID)
 	packing := svc.cfg.Packing
 	if svc.cluster.Standalone() { // with one group, packing large blocks saves little
 		packing.Large = 0
@@ -107,7 +107,7 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 	g.Trimmer = coalesce.NewTrimmer(coalesce.TrimConfig{
 		Coalescer: g.Coalescer, Machine: g.Machine, Every: svc.cfg.TrimEvery, Logger: log,
 		AfterClockJump: svc.cfg.TrimAfterClockJump, Trusted: svc.cfg.ClockTrusted,
-		Crowded: store.Crowded, Followed: g.Raft.Followed,
+		Crowded: func() bool { return svc.crowded(g) }, Followed: g.Raft.Followed,
 		Believed: believed, Doubted: func(ms int64) error { return svc.storeTrustedTime(r.ID, ms) },
 	})
 	g.Offloader = svc.newOffloader(g)
@@ -115,6 +115,15 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 	svc.cluster.Go(func() { g.Offloader.Run(ctx) })
 	svc.cluster.Go(func() { g.Trimmer.Run(ctx) })
 	return g.Coalescer.Close, nil
+}
+
+// crowded tells g's trimmer, before each of its passes, whether to remove undelivered direct puts early.
+func (svc *Service) crowded(g *Group) bool {
+	crowded := svc.cluster.Store().Crowded()
+	if crowded && svc.BeforeCrowdedTrim != nil {
+		svc.BeforeCrowdedTrim(g)
+	}
+	return crowded
 }
 
 // MayExpire reports whether the trimmer trusts this leader's clock. A clock that is wrong by a year

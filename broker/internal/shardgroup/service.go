@@ -52,6 +52,9 @@ type Service struct {
 	Reads *replay.Scheduler
 	// Repair may be set before the cluster opens.
 	Repair Repair
+	// BeforeCrowdedTrim may be set before the cluster opens. A leader whose disk is nearly full calls it before
+	// it removes direct puts that may not have been delivered.
+	BeforeCrowdedTrim func(*Group)
 
 	cfg     Config
 	cluster *cluster.Cluster

@@ -2,7 +2,7 @@ package caps
 
 import "github.com/runnel-io/runnel/stream"
 
-// Reader is the checkpoint of something that reads a stream without a consumer group.
+// Reader is the checkpoint of something that reads a stream.
 type Reader struct {
 	// Name is for messages, such as "SQL application totals".
 	Name   string          `json:"Name"`
@@ -11,4 +11,8 @@ type Reader struct {
 	SinceMs int64 `json:"SinceMs"`
 	// Next is the first unread position by shard index. Other shards are read from their start.
 	Next map[uint32]stream.Position `json:"Next"`
+	// CreatedMs is when the reader was created. If it is 0, the reader is checked against caps but not retention.
+	CreatedMs int64 `json:"CreatedMs,omitzero"`
+	// Group, unless it is empty, is the consumer group that has the checkpoints. The Reader then only names it.
+	Group string `json:"Group,omitzero"`
 }

@@ -174,7 +174,7 @@ func startNode(ctx context.Context, std process, cfg *config.Node, nc node.Confi
 	b.UnlimitedConsumers = cfg.Unlimited
 	b.ShardLimit, b.TrimAfterClockJump = cfg.ShardLimit, cfg.TrimAfterClockJump
 	b.Packing = coalesce.PackingFrom(cfg.PackFrom)
-	b.ScrubPeriod = cfg.ScrubPeriod
+	b.ScrubPeriod, b.ScrubTierRate, b.VerifyTierRate = cfg.ScrubPeriod, cfg.ScrubTierRate, cfg.VerifyTierRate
 	nc.TierTo, b.TierLocalBytes, b.TierLocalAge = cfg.Tier.To, cfg.Tier.LocalBytes, cfg.Tier.LocalAge
 	if cfg.HTTPCert != "" {
 		nc.HTTPTLS = &awsapi.TLS{CertFile: cfg.HTTPCert, KeyFile: cfg.HTTPKey}

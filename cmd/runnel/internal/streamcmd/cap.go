@@ -2,6 +2,8 @@ package streamcmd
 
 import (
 	"context"
+	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -69,12 +71,36 @@ func newCapSet(std cli.Stdio, about remote.Resource, cmd *cobra.Command) *cobra.
 		if err != nil {
 			return err
 		}
+		warnOfAccountExpiry(ctx, r.Err, c, cmd.Name() == "account", resp.GetSize())
 		rows := captext.Rows(cmd.Name(), resp.GetSize())
 		if r.JSON() {
 			return cli.PrintJSON(r.Out, rows[0])
 		}
 		return captext.Print(r.Out, rows)
 	})
+}
+
+// warnOfAccountExpiry says so if a cap that has just been set lets an account's cap delete the records of a
+// stream that has chosen throttling. The cap is stored by then, so a failed lookup only omits the warning.
+func warnOfAccountExpiry(ctx context.Context, w io.Writer, c *client.Client, ofAccount bool, set *runnelv1.StoredSize) {
+	throttles := func(s *runnelv1.StoredSize) bool { return s.GetCap().GetMaxBytes() > 0 && !s.GetCap().GetExpire() }
+	var streams []*runnelv1.StoredSize
+	if ofAccount && set.GetCap().GetExpire() {
+		all, _ := c.Caps().ListCaps(ctx, &runnelv1.ListCapsRequest{})
+		streams = all.GetStreams()
+	} else if !ofAccount {
+		streams = append(streams, set)
+	}
+	for _, s := range streams {
+		if !throttles(s) {
+			continue
+		}
+		// The response has the account's cap but not its ID, which a name in the default account omits.
+		size, _ := c.Caps().GetStreamSize(ctx, &runnelv1.GetStreamSizeRequest{Stream: s.GetName()})
+		if of := size.GetAccountCap(); of.GetExpire() && (!ofAccount || of.GetMaxBytes() == set.GetCap().GetMaxBytes()) {
+			fmt.Fprintf(w, "warning: stream %s throttles at its own cap, but its account's cap still deletes its oldest records, read or not\n", s.GetName())
+		}
+	}
 }
 
 func newCapList(std cli.Stdio) *cobra.Command {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 )
@@ -99,6 +100,22 @@ func (w *Watcher) check(ctx context.Context, m *Mapping) (c health.Condition, st
 	}
 	c.Message, c.Remedy = name+" keeps failing: "+strings.TrimSuffix(problem, "."), "remove the cause; the trigger then resumes automatically"
 	return c, failing && p.LagRecords > 0 && p.LagMs >= stalledAfter.Milliseconds()
+}
+
+// Readers names the consumer groups of all mappings, for the alarm about records that expire unread.
+func (r *Registry) Readers(ctx context.Context) (readers []caps.Reader, _ error) {
+	if !r.cfg.Env.KV.InUse() {
+		return nil, nil
+	}
+	all, err := r.All(ctx)
+	for _, m := range all {
+		name := "trigger " + r.cfg.Env.Home.Full(m.Function.Realm, m.target())
+		if consumer := m.consumer(); consumer != "" {
+			name += " through consumer " + consumer
+		}
+		readers = append(readers, caps.Reader{Name: name, Stream: m.StreamID, Group: m.Group()})
+	}
+	return readers, err
 }
 
 // enableRemedy tells how to enable a mapping, which also binds it to the caller's key and the current stream.

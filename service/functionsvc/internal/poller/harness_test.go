@@ -78,6 +78,8 @@ type world struct {
 	calls    []string
 	denied   string // an action
 	role     string // of every function
+	// ahead is added to the clock of the pollers that start from now on.
+	ahead time.Duration
 }
 
 func simulate(t *testing.T, test func(*world), change ...func(*broker.Config)) {
@@ -104,7 +106,9 @@ func (w *world) skip(d time.Duration) {
 }
 
 func (w *world) env(node string) *service.Env {
-	return &service.Env{Broker: w.Broker, KV: w.KV, NodeID: node, Home: testbroker.Home, Now: w.now, Logger: slog.New(slog.NewTextHandler(w.t.Output(), nil))}
+	ahead := w.ahead
+	now := func() time.Time { return w.now().Add(ahead) }
+	return &service.Env{Broker: w.Broker, KV: w.KV, NodeID: node, Home: testbroker.Home, Now: now, Logger: slog.New(slog.NewTextHandler(w.t.Output(), nil))}
 }
 
 const testBudget = 32 << 20

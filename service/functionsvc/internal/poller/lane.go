@@ -34,6 +34,8 @@ type lane struct {
 	// discardedMs is the time of the report that is being written, or 0. Retries keep it, and so its key.
 	discardedMs int64
 	window      *window // the open tumbling window, or nil
+	// closedEndMs is the end of the last window that this lane has closed because its time was over.
+	closedEndMs int64
 
 	subscription *broker.Subscription // of the last wait, or nil
 }

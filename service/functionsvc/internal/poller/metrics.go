@@ -11,7 +11,7 @@ import (
 )
 
 // counters count a mapping's records on this node.
-type counters struct{ processed, failed, filtered, discarded, gaps atomic.Uint64 }
+type counters struct{ processed, failed, filtered, discarded, gaps, reopened atomic.Uint64 }
 
 // RegisterMetrics registers the metrics of mappings. Their lag is among those of consumer groups.
 func (p *Poller) RegisterMetrics(r prometheus.Registerer) error {
@@ -29,9 +29,14 @@ func (p *Poller) RegisterMetrics(r prometheus.Registerer) error {
 		},
 	}
 	gaps := &metric.Collector[*counters]{
-		Metrics: []metric.Scraped[*counters]{metric.Counter("runnel_mapping_gaps_total",
-			"Times that retention overtook an event source mapping on this node, so that records may have expired unprocessed.",
-			[]string{"mapping", "function"}, func(c *counters) float64 { return float64(c.gaps.Load()) })},
+		Metrics: []metric.Scraped[*counters]{
+			metric.Counter("runnel_mapping_gaps_total",
+				"Times that retention overtook an event source mapping on this node, so that records may have expired unprocessed.",
+				[]string{"mapping", "function"}, func(c *counters) float64 { return float64(c.gaps.Load()) }),
+			metric.Counter("runnel_mapping_reopened_windows_total",
+				"Times that a late record opened a tumbling window again on this node, after its final invocation.",
+				[]string{"mapping", "function"}, func(c *counters) float64 { return float64(c.reopened.Load()) }),
+		},
 		Items: p.eachCounters,
 	}
 	return errors.Join(r.Register(records), r.Register(gaps))

@@ -84,6 +84,10 @@ func (l *lane) aggregate(processed []record, response []byte) error {
 	case string(body.State) == "null": // an empty map in Go and Java
 		body.State = []byte(emptyState)
 	}
+	if endMs := l.windowEndMs(processed[0].arrivedMs); l.window == nil && endMs <= l.closedEndMs {
+		l.counters.reopened.Add(1)
+		l.warn("a late record has opened a tumbling window again, with an empty state", "shard", l.lease.Shard, "windowEnd", time.UnixMilli(endMs).UTC())
+	}
 	w := cmp.Or(l.window, &window{first: processed[0].withoutData()})
 	fits := l.budget.resizeState(len(w.state), len(body.State))
 	w.last, w.records = processed[len(processed)-1].withoutData(), w.records+len(processed)
@@ -117,6 +121,9 @@ func (l *lane) closeWindowBefore(arrivedMs int64) error {
 		err = l.invokeFinal()
 	}
 	if err == nil {
+		if !w.early {
+			l.closedEndMs = l.windowEndMs(w.first.arrivedMs)
+		}
 		l.dropWindow()
 		l.stalls, l.discardedMs = 0, 0
 		l.update(func() { l.note.Lanes[l.index], l.since[l.index], l.problems[l.index] = l.next, l.sinceMs, "" })

@@ -69,6 +69,23 @@ func TestWindowsFollowArrivalTimes(t *testing.T) {
 	})
 }
 
+func TestLateRecordThatReopensAWindowIsCounted(t *testing.T) {
+	simulate(t, func(w *world) {
+		m := w.connectWindows(10)
+		w.put("a")
+		w.ahead = 15 * time.Second
+		p, stop := w.start("a")
+		w.expect(2, "a 0-10=a")
+		w.put("b")
+		w.expect(10, "b 0-10=b")
+		w.put("c")
+		w.expect(2, "c 10-20=c")
+		if stop(); p.tasks[m.UUID].counters.reopened.Load() != 1 {
+			w.t.Error("the reopened window was not counted once")
+		}
+	})
+}
+
 func TestWindowStateSurvivesAMove(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.connectWindows(300)

@@ -45,6 +45,9 @@ func (k Keys) All() kv.Range { return kv.Range{Start: k.prefix(0), End: k.prefix
 // Resident returns the range of the rows that Load takes.
 func (k Keys) Resident() kv.Range { return kv.Range{Start: k.Head(), End: k.prefix(rowParked)} }
 
+// Shards returns the range of the rows from which Load takes the cursors.
+func (k Keys) Shards() kv.Range { return kv.Prefix(k.prefix(rowShard)) }
+
 // Parked returns the range of a lane's parked rows.
 func (k Keys) Parked(in Lane) kv.Range { return kv.Prefix(append(k.prefix(rowParked), byte(in))) }
 
