@@ -73,6 +73,12 @@ func (b *Broker) NearTail(ctx context.Context, token string) bool {
 	return b.fetch.NearTail(ctx, token)
 }
 
+// ReadPeer returns a key for the node that a read with this iterator would wait for, so that callers can
+// limit what they reserve for each. It is "" for this node. All groups without a leader share one key.
+func (b *Broker) ReadPeer(ctx context.Context, token string) string {
+	return b.fetch.ReadPeer(ctx, token)
+}
+
 // Subscribe starts reading a shard at a position. It charges no read quota.
 func (b *Broker) Subscribe(ctx context.Context, name, shard string, from From) (*Subscription, error) {
 	return b.fetch.Subscribe(ctx, name, shard, from)

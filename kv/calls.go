@@ -50,7 +50,12 @@ func atLeader[Req, Resp any](ctx context.Context, s *Store, group uint32, call c
 	if call.Idempotent && planted.On(planted.KVStaleRead) {
 		return cluster.AtNode(ctx, s.cluster, "", call, req)
 	}
+	wait, err := s.beginWait(ctx, group)
+	if err != nil {
+		return *new(Resp), err
+	}
 	resp, err := cluster.AtLeader(ctx, s.cluster, group, call, req)
+	wait.End(err)
 	if e, _ := errors.AsType[*stream.Error](err); e == cluster.ErrNoLeader { //nolint:errorlint // errors.Is would compare only the codes
 		err = stream.Errorf(stream.CodeUnavailable, "key-value group %d has no leader right now; nothing was applied", group)
 	}

@@ -128,7 +128,13 @@ func (s *Store) Commit(ctx context.Context, p Partition, t Txn) (revision uint64
 			return 0, err
 		}
 		defer release()
-		return s.submitter(group).commit(ctx, encodeTxn(p, &t))
+		wait, err := s.beginWait(s.submitted.WithHold(ctx, t.Size()), group)
+		if err != nil {
+			return 0, err
+		}
+		revision, err := s.submitter(group).commit(ctx, encodeTxn(p, &t))
+		wait.End(err)
+		return revision, err
 	})
 }
 

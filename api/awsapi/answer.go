@@ -23,6 +23,7 @@ type answer struct {
 	since     time.Time
 	took      time.Duration // until the answer began
 	begun     bool
+	failed    bool // with a server error
 
 	protocol  Protocol
 	namespace string
@@ -142,6 +143,7 @@ func (e *encoder) send(w io.Writer, reply shape.Reply) error {
 
 // fail answers an error, unless the answer has begun.
 func (a *answer) fail(e *Error) {
+	a.failed = isServerError(e)
 	a.failNaming(e, "message")
 }
 

@@ -1,6 +1,7 @@
 package awsapi
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 
@@ -124,13 +125,17 @@ func ErrorOf(err error) *Error {
 	return &Error{Code: CodeInternalFailure, Status: http.StatusInternalServerError}
 }
 
-// EntryError is what PutRecords says of one record that was not stored.
+// isServerError reports whether e is the fault of the node or the cluster.
+func isServerError(e *Error) bool {
+	return e.Status >= http.StatusInternalServerError && e.Status != http.StatusNotImplemented
+}
+
+// EntryError returns what PutRecords says of one record that was not stored. Clients know only two
+// codes, so the message has the cause. Errors outside the catalogue stay private.
 func EntryError(err error) (code, message string) {
-	if e := ErrorOf(err); e.Code == CodeThroughputExceeded {
+	e := ErrorOf(err)
+	if e.Code == CodeThroughputExceeded {
 		return e.Code, e.Message
 	}
-	if stream.CodeOf(err) == stream.CodeDiskFull { // clients know only these two codes, so the message has the cause
-		return CodeInternalFailure, ErrorOf(err).Message
-	}
-	return CodeInternalFailure, messageInternal
+	return CodeInternalFailure, cmp.Or(e.Message, messageInternal)
 }

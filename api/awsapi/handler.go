@@ -44,6 +44,9 @@ type Config struct {
 	// ("" if it has none), the code of the error ("" if it has none), and how long it took
 	// until the answer began.
 	Observe func(operation, code string, elapsed time.Duration)
+	// Count, if set, is also called after each request. failed is true if the request, or one of its
+	// records, met a server error.
+	Count func(failed bool)
 }
 
 // Handler serves the operations of its services. It is safe for concurrent use.
@@ -57,6 +60,7 @@ type Handler struct {
 	trace    *tracing.Tracer
 	logger   *slog.Logger
 	observe  func(operation, code string, elapsed time.Duration)
+	count    func(failed bool)
 }
 
 // New returns a Handler.
@@ -71,6 +75,7 @@ func New(cfg Config) *Handler {
 		trace:    cfg.Trace,
 		logger:   cfg.Logger,
 		observe:  cfg.Observe,
+		count:    cfg.Count,
 	}
 	if h.logger == nil {
 		h.logger = slog.Default()
@@ -95,6 +100,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		if h.observe != nil {
 			h.observe(a.operation, a.code, a.took)
+		}
+		if h.count != nil {
+			h.count(a.failed && a.code != codeClientGone)
 		}
 		if a.abort {
 			panic(http.ErrAbortHandler) // the client must not take the response for complete
@@ -284,7 +292,7 @@ func (h *Handler) call(a *answer, r *http.Request, b *body, op *operation) (even
 		a.fail(a.unknownOperation(r))
 		return nil, false
 	}
-	req.Struct = shape.StructOf(input, v)
+	req.Struct, req.charged = shape.StructOf(input, v), b.charged
 	defer h.audited(a, req, op)
 	if denied != nil {
 		h.fail(a, denied)
@@ -328,6 +336,9 @@ func (h *Handler) do(ctx context.Context, a *answer, op *operation, req *Request
 		ctx, cancel = context.WithTimeout(ctx, callPatience)
 		defer cancel()
 	}
+	if req.charged > 0 {
+		ctx = memory.WithHold(ctx, h.bodies.budget, req.charged, nil)
+	}
 	defer req.finish()
 	switch {
 	case op.Stream != nil:
@@ -349,6 +360,7 @@ func (h *Handler) do(ctx context.Context, a *answer, op *operation, req *Request
 		a.beginEvents(op)
 		events = h.watched(events, req, op)
 	}
+	a.failed = a.failed || req.failed
 	return events, req.held, err
 }
 

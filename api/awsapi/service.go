@@ -132,6 +132,8 @@ type Request struct {
 	guard    *auth.Guard // for Authorize
 	also     []Right     // granted besides the operation itself; checked again during a long response
 	held     bool
+	charged  int64 // bytes of the body in the handler's budget
+	failed   bool  // see RecordFailed
 	sent     []func()
 	id       string
 	free     func() // releases the body of a REST request; may be nil
@@ -148,6 +150,10 @@ func (r *Request) FreeBody() {
 		r.free, r.HTTP.Body = nil, http.NoBody
 	}
 }
+
+// RecordFailed reports the error of one record in a batch whose response succeeds. If it is a server
+// error, Config.Count counts the request as failed.
+func (r *Request) RecordFailed(err error) { r.failed = r.failed || isServerError(ErrorOf(err)) }
 
 // WhenSent has f called when the answer, whatever it is, has been sent or cannot be.
 func (r *Request) WhenSent(f func()) { r.sent = append(r.sent, f) }

@@ -24,6 +24,10 @@ import (
 // they are, the next is not read, and so the client is slowed down by flow control.
 const putsInFlight = 32
 
+// stalledPuts is how many more batches of one put stream may wait for a leader that does not respond.
+// They give up their slots, so that they do not hold up the stream's batches for other leaders.
+const stalledPuts = 1024
+
 // errStopping ends streams when the node does.
 var errStopping = stream.Errorf(stream.CodeUnavailable, "the node is shutting down")
 
@@ -35,14 +39,16 @@ type putStream[S Subscription] struct {
 	service *recordService[S]
 	grpc    grpc.BidiStreamingServer[runnelv1.PutStreamRequest, runnelv1.PutStreamResponse]
 	slots   chan struct{}
-	read    uint64     // batches that were begun; who counts holds a slot
-	late    chan error // the client has announced a batch and does not send it
+	stalled chan struct{} // the slots of stalledPuts
+	read    uint64        // batches that were begun; who counts holds a slot
+	late    chan error    // the client has announced a batch and does not send it
 
 	sending chan struct{} // holds who sends an answer
 }
 
 func (s *recordService[S]) PutStream(gs grpc.BidiStreamingServer[runnelv1.PutStreamRequest, runnelv1.PutStreamResponse]) error {
 	p := &putStream[S]{service: s, grpc: gs, slots: make(chan struct{}, putsInFlight), late: make(chan error, 1), sending: make(chan struct{}, 1)}
+	p.stalled = make(chan struct{}, stalledPuts)
 	received := make(chan error, 1)
 	ctx, stop := context.WithCancel(gs.Context())
 	defer stop()
@@ -59,6 +65,9 @@ func (s *recordService[S]) PutStream(gs grpc.BidiStreamingServer[runnelv1.PutStr
 	stop()
 	for range putsInFlight { // whoever holds a slot is still to answer
 		p.slots <- struct{}{}
+	}
+	for range stalledPuts {
+		p.stalled <- struct{}{}
 	}
 	gs.SetTrailer(metadata.Pairs(wire.PutsRead, strconv.FormatUint(p.read, 10)))
 	return wire.Status(err)
@@ -153,21 +162,21 @@ func (p *putStream[S]) begin(ctx context.Context, batch *putBatch, held int64) b
 	}
 	bytes = max(bytes, held)
 	p.read++
-	go func() {
-		defer func() { <-p.slots }()
-		p.put(batch, bytes)
-	}()
+	go p.put(batch, bytes)
 	return true
 }
 
 // put gives the memory of the records back before it answers: a client may take its time
-// to read that.
+// to read that. It ends by giving back the batch's slot.
 func (p *putStream[S]) put(b *putBatch, bytes int64) {
+	slot := &putSlot{held: p.slots}
+	defer slot.release()
 	// The end of the connection does not take back what was sent.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.grpc.Context()), p.service.cfg.PutTimeout)
 	// After 3 s the Go client abandons a node that is no leader, and must then report an unknown
 	// outcome. It retries a rejection by itself.
 	ctx = leaderwait.Brief(ctx)
+	ctx = p.service.putting.WithHold(ctx, bytes, func() { slot.exchange(p.stalled) })
 	ctx, span := p.service.cfg.Trace.Call(ctx, runnelv1.RecordService_PutStream_FullMethodName, b.wire.Trace, "")
 	answer := b.put(ctx, p.service.broker)
 	span.End(failure(answer))
@@ -178,6 +187,34 @@ func (p *putStream[S]) put(b *putBatch, bytes int64) {
 	_ = p.grpc.SendMsg(answer) // the receiver hears of a broken stream too
 	<-p.sending
 	b.release()
+}
+
+// putSlot is a batch's place in one of its stream's two sets of slots. It is safe for concurrent use.
+type putSlot struct {
+	mu   sync.Mutex
+	held chan struct{} // nil once it is released
+}
+
+// exchange gives up the slot for one of another set, if that has room.
+func (s *putSlot) exchange(other chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.held == nil {
+		return
+	}
+	select {
+	case other <- struct{}{}:
+		<-s.held
+		s.held = other
+	default:
+	}
+}
+
+func (s *putSlot) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	<-s.held
+	s.held = nil
 }
 
 // putBatch is a batch on its way to the broker, and its answer. They are used

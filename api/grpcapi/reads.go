@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/runnel-io/runnel/internal/host/memory"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -37,21 +38,49 @@ func (s *recordService[S]) readFunc(req *runnelv1.ReadRecordsRequest) func(conte
 	return s.broker.ReadUpTo
 }
 
+// peerFinder is implemented by brokers that forward reads.
+type peerFinder interface {
+	ReadPeer(ctx context.Context, token string) string
+}
+
 // borrowRead waits for memory for the response to a read. A reader near the tail does not queue behind
-// replays.
-func (s *recordService[S]) borrowRead(ctx context.Context, token string) (*loan, error) {
-	nobody := func(error) {}
-	if l := s.pushes.ask(stream.MaxReadBytes, nobody); l != nil {
-		return l, nil
+// replays, and no reader queues behind those that wait for another peer. The caller must end the
+// Forwarding when the read returns.
+func (s *recordService[S]) borrowRead(ctx context.Context, token string) (*loan, memory.Forwarding, error) {
+	nobody, peer := func(error) {}, ""
+	if b, ok := s.broker.(peerFinder); ok {
+		peer = b.ReadPeer(ctx, token)
 	}
-	least := s.broker.LeastRead(token)
-	if l := s.pushes.ask(least, nobody); l != nil {
-		return l, nil
+	if forwarding, ok := s.pushes.free.TryForward(peer, stream.MaxReadBytes); ok {
+		if l := s.pushes.ask(stream.MaxReadBytes, nobody); l != nil {
+			return l, forwarding, nil
+		}
+		forwarding.Done()
 	}
-	if b, ok := s.broker.(tailFinder); ok && b.NearTail(ctx, token) {
-		return s.tailReads.borrow(ctx, least, nobody)
+	from, least := s.pushes, s.broker.LeastRead(token)
+	if b, ok := s.broker.(tailFinder); ok && from.full(peer, least) && b.NearTail(ctx, token) {
+		from = s.tailReads
 	}
-	return s.pushes.borrow(ctx, least, nobody)
+	forwarding, err := from.free.Forward(ctx, peer, int64(least))
+	if err != nil {
+		return nil, memory.Forwarding{}, context.Cause(ctx)
+	}
+	l, err := from.borrow(ctx, least, nobody)
+	if err != nil {
+		forwarding.Done()
+		return nil, memory.Forwarding{}, err
+	}
+	return l, forwarding, nil
+}
+
+// full reports whether a read from peer would have to wait for that many bytes.
+func (m *pushMemory) full(peer string, bytes int) bool {
+	n := min(int64(bytes), m.most)
+	if m.free.ForwardWaits(peer, n) || !m.free.TryAcquire(n) {
+		return true
+	}
+	m.free.Release(n)
+	return false
 }
 
 // sending is the place where a read leaves its loan for the interceptor.

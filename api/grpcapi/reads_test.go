@@ -22,7 +22,10 @@ const leastRead = 1 << 20
 // tailOrReplay knows the iterators "tail" and "replay".
 type tailOrReplay struct{ quickBroker }
 
-var _ tailFinder = (*broker.Broker)(nil)
+var (
+	_ tailFinder = (*broker.Broker)(nil)
+	_ peerFinder = (*broker.Broker)(nil)
+)
 
 func (tailOrReplay) LeastRead(string) int { return leastRead }
 
@@ -31,17 +34,17 @@ func (tailOrReplay) NearTail(_ context.Context, token string) bool { return toke
 func TestReadsShareMemory(t *testing.T) {
 	s := &recordService[Subscription]{broker: tailOrReplay{}, pushes: newPushMemory(memory.NewShare(stream.MaxReadBytes + leastRead)), tailReads: newPushMemory(memory.NewShare(stream.MaxReadBytes))}
 	for _, want := range []int64{stream.MaxReadBytes, leastRead} {
-		l, err := s.borrowRead(t.Context(), "replay")
+		l, _, err := s.borrowRead(t.Context(), "replay")
 		if err != nil || l.bytes != want {
 			t.Fatalf("borrowed %+v, %v, want %d bytes", l, err, want)
 		}
 	}
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errStopping)
-	if l, err := s.borrowRead(ctx, "tail"); err != nil || l.bytes != leastRead {
+	if l, _, err := s.borrowRead(ctx, "tail"); err != nil || l.bytes != leastRead {
 		t.Errorf("a reader at the tail waits for replays: %+v, %v", l, err)
 	}
-	if _, err := s.borrowRead(ctx, "replay"); !errors.Is(err, errStopping) {
+	if _, _, err := s.borrowRead(ctx, "replay"); !errors.Is(err, errStopping) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -102,10 +102,11 @@ func (s *recordService[S]) ReadRecords(ctx context.Context, req *runnelv1.ReadRe
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	l, err := s.borrowRead(ctx, req.GetIterator())
+	l, forwarding, err := s.borrowRead(ctx, req.GetIterator())
 	if err != nil {
 		return nil, wire.Status(err)
 	}
+	defer forwarding.Done()
 	defer whenSent(ctx, l)
 	res, err := s.readFunc(req)(ctx, req.GetIterator(), int(limit), int(l.bytes))
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -68,7 +69,7 @@ func (m *pushMemory) bounded(handle grpc.UnaryHandler, usualBytes int) grpc.Unar
 				return nil, wire.Status(err)
 			}
 			size.loan = l
-			resp, err := handle(ctx, req)
+			resp, err := handle(memory.WithHold(ctx, m.free, l.bytes, nil), req)
 			if err == nil {
 				resp, err = encodeResponse(ctx, resp.(proto.Message), size.loan)
 			}

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/host/tracing"
 	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/lib/retry"
@@ -238,8 +240,19 @@ func (p *pusher[S]) replays() bool {
 
 // read takes what is there already. It borrows the memory first.
 func (p *pusher[S]) read(ctx context.Context, have uint64) (pushed, error) {
-	share := p.service.pushes.share()
-	if m := p.service.pushes; p.replays() {
+	share, replays := p.service.pushes.share(), p.replays()
+	most := max(share, p.block)
+	if replays {
+		most = max(most, flow.TurnBytes, p.service.pushes.shareUpTo(2*pushBytes))
+	}
+	// This comes first, so that the subscriptions of a hung leader do not take all turns either.
+	forwarding, err := p.service.pushes.free.Forward(ctx, memory.PeerOf(ctx, p.sub), int64(min(have, uint64(most))))
+	if err != nil {
+		return pushed{}, context.Cause(ctx)
+	}
+	forwarded := sync.OnceFunc(forwarding.Done)
+	defer forwarded()
+	if m := p.service.pushes; replays {
 		bytes, end, err := m.turns.Enlarge(ctx, m.shareUpTo(2*pushBytes), m.free, m.oldestAge)
 		if err != nil {
 			return pushed{}, err
@@ -254,6 +267,7 @@ func (p *pusher[S]) read(ctx context.Context, have uint64) (pushed, error) {
 	}
 	p.loans = append(p.loans, l)
 	event, err := p.sub.Next(ended, want)
+	forwarded()
 	if errors.Is(err, context.Canceled) {
 		p.giveBack(l)
 		return pushed{none: true}, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
@@ -120,6 +121,11 @@ func (r *directReader) read(ctx context.Context) (records []delivery.Record, end
 	var reserved int64
 	var keep func() bool
 	if r.state == unread || r.state == backlogged {
+		done, err := r.source.memory.forward(ctx, r.name, memory.PeerOf(ctx, r.subscription), r.reservation)
+		if err != nil {
+			return nil, false, err
+		}
+		defer done()
 		var release func()
 		if keep, release, err = r.source.memory.reserve(ctx, r.name, r.reservation); err != nil {
 			return nil, false, err

@@ -29,6 +29,7 @@ type readMemory struct {
 
 type streamReads struct {
 	slots *semaphore.Weighted
+	parts *memory.Share // divides the slots among peers
 	users int
 }
 
@@ -39,7 +40,7 @@ func newReadMemory(share *memory.Share) *readMemory {
 // reserve waits for the memory of one read. The caller must hold none, and must call release.
 // Until it calls keep, the reservation expires after stalledAfter; keep reports whether it came in time.
 func (m *readMemory) reserve(ctx context.Context, name string, bytes int64) (keep func() bool, release func(), err error) {
-	slots := m.addUsers(name, 1)
+	slots := m.addUsers(name, 1).slots
 	if err = slots.Acquire(ctx, 1); err == nil {
 		if err = m.share.Acquire(ctx, bytes); err != nil {
 			slots.Release(1)
@@ -58,17 +59,42 @@ func (m *readMemory) reserve(ctx context.Context, name string, bytes int64) (kee
 	return expiry.Stop, func() { expiry.Stop(); free() }, nil
 }
 
+// forward waits until a read of a stream may wait for peer, which is "" for a local read. The caller
+// reserves next, and calls done when the read has ended. The reads for one peer get only a part of the
+// share and of the stream's slots, so that a hung node does not hold up the shards of the others.
+func (m *readMemory) forward(ctx context.Context, name, peer string, bytes int64) (done func(), err error) {
+	if peer == "" {
+		return func() {}, nil
+	}
+	ofSlots, err := m.addUsers(name, 1).parts.Forward(ctx, peer, 1)
+	var ofShare memory.Forwarding
+	if err == nil {
+		ofShare, err = m.share.Forward(ctx, peer, bytes)
+	}
+	free := sync.OnceFunc(func() {
+		ofShare.Done()
+		ofSlots.Done()
+		m.addUsers(name, -1)
+	})
+	if err != nil {
+		free()
+		return nil, err
+	}
+	expiry := time.AfterFunc(stalledAfter, supervise.Func(ctx, free)) // as the reservation does
+	return func() { expiry.Stop(); free() }, nil
+}
+
 // addUsers returns a stream's slots, which exist for as long as they have users.
-func (m *readMemory) addUsers(name string, n int) *semaphore.Weighted {
+func (m *readMemory) addUsers(name string, n int) *streamReads {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.streams[name]
 	if s == nil {
-		s = &streamReads{slots: semaphore.NewWeighted(readsPerStream)}
+		s = &streamReads{slots: semaphore.NewWeighted(readsPerStream), parts: memory.NewShare(readsPerStream)}
 		m.streams[name] = s
 	}
 	if s.users += n; s.users == 0 {
 		delete(m.streams, name)
 	}
-	return s.slots
+	return s
 }

@@ -100,3 +100,42 @@ func TestStalledReadsDoNotBlockOtherStreams(t *testing.T) {
 		})
 	}
 }
+
+// peerSubscription reads from a peer. A read from "hung" takes until the test ends.
+type peerSubscription struct {
+	subscription
+	t    *testing.T
+	peer string
+}
+
+func (s peerSubscription) ReadPeer(context.Context) string { return s.peer }
+func (peerSubscription) Idle() stream.SubscriptionEvent    { return stream.SubscriptionEvent{Next: 7} }
+func (peerSubscription) Rewind(stream.Position)            {}
+
+func (s peerSubscription) Next(context.Context, int) (stream.SubscriptionEvent, error) {
+	if s.peer == "hung" {
+		<-s.t.Context().Done()
+		return stream.SubscriptionEvent{}, s.t.Context().Err()
+	}
+	return compressedEvent(s.t, 100, false), nil
+}
+
+func TestShardsOfAHungNodeDelayNoOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newReadMemory(memory.NewShare(32 * usualReservation))
+		for _, name := range []string{"a", "b", "c", "d", "e"} {
+			for range 2 * readsPerStream {
+				r := openReader(t, m, name, peerSubscription{t: t, peer: "hung"})
+				go func() { _, _, _ = r.Next(t.Context()) }() // ends with the test
+			}
+		}
+		synctest.Wait()
+		begun := time.Now()
+		for _, peer := range []string{"", "healthy"} {
+			records, _, err := openReader(t, m, "a", peerSubscription{t: t, peer: peer}).Next(t.Context())
+			if len(records) != 1 || err != nil || time.Since(begun) > 0 {
+				t.Errorf("from %q: %d records after %v: %v", peer, len(records), time.Since(begun), err)
+			}
+		}
+	})
+}

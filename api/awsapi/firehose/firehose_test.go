@@ -146,7 +146,7 @@ func TestPuts(t *testing.T) {
 	}
 	batch := c.do("PutRecordBatch", `{"DeliveryStreamName": "a", "Records": [{"Data": "MQ=="}, {"Data": "Mg=="}, {"Data": "Mw=="}]}`)
 	got, err := json.Marshal(batch["RequestResponses"])
-	if err != nil || batch["FailedPutCount"] != 2.0 || !strings.Contains(string(got), `{"ErrorCode":"ServiceUnavailableException","ErrorMessage":"Slow down."},{"ErrorCode":"InternalFailure"`) {
+	if err != nil || batch["FailedPutCount"] != 2.0 || !strings.Contains(string(got), `{"ErrorCode":"ServiceUnavailableException","ErrorMessage":"full"},{"ErrorCode":"InternalFailure","ErrorMessage":"lost"}`) {
 		t.Errorf("batch: %v", batch)
 	}
 	if strings.Join(c.f.put, ",") != "hi,1" {

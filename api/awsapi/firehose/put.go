@@ -123,12 +123,16 @@ func answerBatch(o shape.Out, results []broker.PutResult, encrypted bool) {
 }
 
 // entryError is what is said of one record that was not taken. What may have been stored all
-// the same is an internal failure.
+// the same is an internal failure. The message has the cause, unless the caller is only too fast.
 func entryError(err error) (code, message string) {
-	if e := awsapi.ErrorOf(errorOf(err)); e.Code == codeServiceUnavailable {
+	e := awsapi.ErrorOf(errorOf(err))
+	if e.Code != codeServiceUnavailable {
+		return awsapi.EntryError(err)
+	}
+	if stream.CodeOf(err) == stream.CodeThroughputExceeded {
 		return e.Code, e.Message
 	}
-	return awsapi.CodeInternalFailure, "Internal Service Failure"
+	return e.Code, awsapi.ErrorOf(err).Message
 }
 
 // put stores the records of a request that is held, and lets go of it once it is sure that
@@ -140,6 +144,11 @@ func (s service) put(ctx context.Context, r *awsapi.Request, operation string, r
 	used := UsageOf(operation, name, records, results)
 	if s.observe != nil && stream.CodeOf(err) != stream.CodeNotFound {
 		s.observe(used)
+	}
+	for i := range results {
+		if results[i].Err != nil {
+			r.RecordFailed(results[i].Err)
+		}
 	}
 	if err == nil && used.Records == len(records) {
 		r.Release()

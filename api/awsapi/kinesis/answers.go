@@ -27,46 +27,77 @@ type tailFinder interface {
 	NearTail(ctx context.Context, token string) bool
 }
 
-// reserveAnswer waits for memory for a GetRecords response, and returns the pool that it came from. A
-// reader near the tail does not queue behind replays.
-func (s service) reserveAnswer(ctx context.Context, token string) (pool *answers, bytes int, err error) {
-	record := s.broker.LeastRead(token)
-	if b, ok := s.broker.(tailFinder); ok && s.answers.full(record) && b.NearTail(ctx, token) {
-		bytes, err = s.tailAnswers.least(ctx, record, answerPatience)
-		return s.tailAnswers, bytes, err
+// peerFinder is implemented by brokers that forward reads.
+type peerFinder interface {
+	ReadPeer(ctx context.Context, token string) string
+}
+
+// reservation is the memory for one response.
+type reservation struct {
+	pool       *answers
+	bytes      int
+	forwarding memory.Forwarding // must be ended when the read returns
+}
+
+// reserveAnswer waits for memory for a GetRecords response. A reader near the tail does not queue behind
+// replays, and no reader queues behind those that wait for another peer.
+func (s service) reserveAnswer(ctx context.Context, token string) (reservation, error) {
+	peer := ""
+	if b, ok := s.broker.(peerFinder); ok {
+		peer = b.ReadPeer(ctx, token)
 	}
-	bytes, err = s.answers.room(ctx, record)
-	return s.answers, bytes, err
+	if r, ok := s.answers.whole(peer); ok {
+		return r, nil
+	}
+	record := s.broker.LeastRead(token)
+	if b, ok := s.broker.(tailFinder); ok && s.answers.full(peer, record) && b.NearTail(ctx, token) {
+		return s.tailAnswers.least(ctx, peer, record, answerPatience)
+	}
+	return s.answers.least(ctx, peer, record, answerPatience)
 }
 
 // full reports whether even the least answer would have to wait.
-func (a *answers) full(record int) bool {
+func (a *answers) full(peer string, record int) bool {
 	bytes := max(leastAnswer, record)
-	if !a.free.TryAcquire(int64(bytes)) {
+	if a.free.ForwardWaits(peer, int64(bytes)) || !a.free.TryAcquire(int64(bytes)) {
 		return true
 	}
 	a.leave(bytes)
 	return false
 }
 
-// room waits until there is memory for an answer and tells how much; leave gives it
-// back. record is how large one record may be.
-func (a *answers) room(ctx context.Context, record int) (bytes int, err error) {
-	if a.free.TryAcquire(stream.MaxReadBytes) {
-		return stream.MaxReadBytes, nil
+// whole reserves memory for the largest answer if that needs no wait.
+func (a *answers) whole(peer string) (r reservation, ok bool) {
+	forwarding, ok := a.free.TryForward(peer, stream.MaxReadBytes)
+	if !ok || !a.free.TryAcquire(stream.MaxReadBytes) {
+		forwarding.Done()
+		return reservation{}, false
 	}
-	return a.least(ctx, record, answerPatience)
+	return reservation{a, stream.MaxReadBytes, forwarding}, true
 }
 
-// least is room for the least answer, which has one record at least.
-func (a *answers) least(ctx context.Context, record int, patience time.Duration) (bytes int, err error) {
-	bytes = max(leastAnswer, record)
+// least waits for memory for the least answer, which has one record at least. record is how large one
+// may be.
+func (a *answers) least(ctx context.Context, peer string, record int, patience time.Duration) (reservation, error) {
+	bytes := max(leastAnswer, record)
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	if a.free.Acquire(ctx, int64(bytes)) != nil {
-		return 0, errBusy
+	forwarding, err := a.free.Forward(ctx, peer, int64(bytes))
+	if err != nil {
+		return reservation{}, errPeerBusy(peer)
 	}
-	return bytes, nil
+	if a.free.Acquire(ctx, int64(bytes)) != nil {
+		forwarding.Done()
+		return reservation{}, errBusy
+	}
+	return reservation{a, bytes, forwarding}, nil
+}
+
+func errPeerBusy(peer string) error {
+	if peer == memory.NoLeader {
+		return stream.Errorf(stream.CodeOverloaded, "too many reads are waiting for shards that have no leader; retry later")
+	}
+	return stream.Errorf(stream.CodeOverloaded, "too many reads are waiting for the shard's leader, node %s; retry later", peer)
 }
 
 // keep gives back what an answer of so many bytes does not need.

@@ -42,10 +42,12 @@ func (s service) doGetRecords(ctx context.Context, r *awsapi.Request, u *Usage) 
 		return nil, err
 	}
 	token := r.Text("ShardIterator")
-	pool, room, err := s.reserveAnswer(ctx, token)
+	reserved, err := s.reserveAnswer(ctx, token)
 	if err != nil {
 		return nil, err
 	}
+	defer reserved.forwarding.Done()
+	pool, room := reserved.pool, reserved.bytes
 	r.WhenSent(func() { pool.leave(room) })
 	res, err := s.broker.ReadUpTo(ctx, token, int(r.Int("Limit", stream.MaxReadRecords)), room)
 	if err != nil {

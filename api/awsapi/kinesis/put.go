@@ -47,12 +47,16 @@ func (s service) put(ctx context.Context, r *awsapi.Request, name string, record
 	if err != nil {
 		return nil, err
 	}
+	stored := true
 	for i := range results {
 		if results[i].Err != nil {
-			return results, nil
+			r.RecordFailed(results[i].Err)
+			stored = false
 		}
 	}
-	r.Release()
+	if stored {
+		r.Release()
+	}
 	return results, nil
 }
 

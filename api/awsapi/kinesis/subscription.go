@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
@@ -82,9 +83,12 @@ func (f *feed) next(ctx context.Context) (e broker.SubscriptionEvent, err error)
 		if !f.rested(ctx) {
 			return f.idle(), ctx.Err()
 		}
-		if f.room, err = f.answers.least(ctx, f.record, left(idleEvery)); err != nil {
+		reserved, err := f.answers.least(ctx, memory.PeerOf(ctx, f.sub), f.record, left(idleEvery))
+		if err != nil {
 			return f.idle(), ctx.Err()
 		}
+		defer reserved.forwarding.Done()
+		f.room = reserved.bytes
 	}
 	patience := left(f.patience)
 	waiting, cancel := context.WithTimeout(ctx, patience)

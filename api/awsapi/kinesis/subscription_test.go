@@ -175,7 +175,7 @@ func TestSubscriberHearsRecords(t *testing.T) {
 func TestSubscriberHasToWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAnswers(leastAnswer)
-		taken, err := a.least(t.Context(), 0, time.Second)
+		taken, err := a.least(t.Context(), "", 0, time.Second)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -190,7 +190,7 @@ func TestSubscriberHasToWait(t *testing.T) {
 			}
 			switch len(told) {
 			case 3:
-				a.leave(taken)
+				a.leave(taken.bytes)
 			case 5:
 				// Six seconds of rest, then no memory, then nothing to read: never five seconds of silence.
 				want := []time.Duration{4 * time.Second, 8 * time.Second, 12 * time.Second, 12*time.Second + firstWord, 16*time.Second + firstWord}

@@ -314,7 +314,7 @@ func (p *put) run(ctx context.Context, s *metadata.Stream) {
 
 // wait pauses before records are sent again, and refreshes their encryption key if necessary.
 func (p *put) wait(ctx context.Context, s *metadata.Stream, retry cluster.Retry) *metadata.Stream {
-	if !retry.WaitIf(p.mayAwaitElection) {
+	if !p.pause(ctx, retry) {
 		p.again = p.again[:0] // their errors are already set
 		return s
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/core/precompressed"
+	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/host/tracing"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
@@ -137,6 +138,13 @@ func (p *put) store(ctx context.Context, g *groupSend, s *metadata.Stream) {
 			return
 		}
 		defer admission.Done()
+	} else {
+		wait, err := memory.BeginWait(ctx, g.id, g.node)
+		if err != nil {
+			g.err = err
+			return
+		}
+		defer func() { wait.End(g.forwardError()) }()
 	}
 	held, err := p.semaphore.acquire(ctx, g.node, g.bytes)
 	if err != nil {
@@ -193,16 +201,17 @@ func (p *put) takeAnswers(g *groupSend) {
 	if g.leaderMayHaveChanged() {
 		p.svc.cluster.ForgetLeader(g.id, g.node)
 	}
+	if g.err != nil {
+		p.refuse(g.which, explainForward(g.node, g.err))
+		return
+	}
 	for i, r := range g.which {
-		switch {
-		case g.err != nil:
-			p.refuse(g.which[i:i+1], g.err)
-		case g.answers[i].Err != nil:
-			p.refuse(g.which[i:i+1], g.answers[i].Err)
-		default:
-			p.results[r] = g.answers[i]
-			p.results[r].Forwarded = true
+		if err := g.answers[i].Err; err != nil {
+			p.refuse(g.which[i:i+1], explainForward(g.node, err))
+			continue
 		}
+		p.results[r] = g.answers[i]
+		p.results[r].Forwarded = true
 	}
 }
 

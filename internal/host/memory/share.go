@@ -22,6 +22,11 @@ type Share struct {
 	shortages uint64
 	refusals  refusals
 	queue     list.List // of *waiter
+
+	peers     map[string]*peerPart // see Forwarding
+	forwarded int64                // the bytes of all of them
+	routes    map[routeKey]*route  // see BeginWait
+	stalled   int64                // the bytes of calls that wait for stalled routes
 }
 
 type waiter struct {
@@ -51,7 +56,13 @@ func (s *Share) Capacity() int64 {
 	return s.capacity()
 }
 
+// capacity leaves room beside the calls that wait for peers, also if they borrowed before the pool
+// ran out.
 func (s *Share) capacity() int64 {
+	return max(s.plainCapacity(), min(s.max, s.min+s.forwarded), min(s.max, s.stalled)) + s.headroom()
+}
+
+func (s *Share) plainCapacity() int64 {
 	return min(s.max, s.min+max(0, s.borrowed()+s.plan.available(s)))
 }
 
@@ -75,7 +86,8 @@ func (s *Share) Excess() int64 {
 
 func (s *Share) fits(bytes int64) bool { return s.used+bytes <= s.capacity() }
 
-func (s *Share) admits(bytes int64) bool { return s.used == 0 || s.fits(bytes) }
+// admits treats a share that only stalled calls hold as empty.
+func (s *Share) admits(bytes int64) bool { return s.used <= min(s.stalled, s.max) || s.fits(bytes) }
 
 func (s *Share) add(bytes int64) {
 	if s.used+bytes < 0 {
@@ -156,7 +168,7 @@ func (s *Share) Acquire(ctx context.Context, bytes int64) error {
 func (s *Share) Overdraw(bytes int64) bool {
 	s.plan.mu.Lock()
 	defer s.plan.mu.Unlock()
-	return s.takeIf(s.used+bytes <= s.max, bytes)
+	return s.takeIf(s.used+bytes <= s.max+s.headroom(), bytes)
 }
 
 // Release gives bytes back.

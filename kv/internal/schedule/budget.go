@@ -37,6 +37,11 @@ func (b Budget) Admit(ctx context.Context, size int) (release func(), err error)
 	return func() { b.free.Release(n) }, nil
 }
 
+// WithHold is memory.WithHold for a transaction that was admitted.
+func (b Budget) WithHold(ctx context.Context, size int) context.Context {
+	return memory.WithHold(ctx, b.free, int64(size)+txnOverhead, nil)
+}
+
 // Canceled returns the error for a request whose context ended while it waited.
 func Canceled(ctx context.Context) error {
 	return stream.Wrap(stream.CodeUnavailable, ctx.Err(), "the request ended before it was served; nothing was applied")

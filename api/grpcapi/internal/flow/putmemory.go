@@ -52,5 +52,10 @@ func (m PutMemory) Acquire(ctx context.Context, bytes, arrived int64) bool {
 	return m.batches.Acquire(ctx, bytes) == nil
 }
 
+// WithHold is memory.WithHold for a batch that has its room.
+func (m PutMemory) WithHold(ctx context.Context, bytes int64, onStall func()) context.Context {
+	return memory.WithHold(ctx, m.batches, bytes, onStall)
+}
+
 // Release gives back the room of a batch.
 func (m PutMemory) Release(bytes int64) { m.batches.Release(bytes) }

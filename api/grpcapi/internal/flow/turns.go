@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// turnBytes is how much a subscription may read in its turn.
-	turnBytes = 256 << 10
+	// TurnBytes is how much a subscription may read in its turn.
+	TurnBytes = 256 << 10
 
 	maxTurns = 32
 	// turnLength keeps reads that wait for a slow disk or object store from delaying the others.
@@ -31,7 +31,7 @@ func NewTurns() Turns { return make(Turns, maxTurns) }
 //
 // Enlarged messages take at most half of the share, because their subscribers may stall.
 func (t Turns) Enlarge(ctx context.Context, fair int, share *memory.Share, oldestAge func() time.Duration) (bytes int, end func(), err error) {
-	if fair >= turnBytes {
+	if fair >= TurnBytes {
 		return fair, func() {}, nil
 	}
 	if end, err = t.take(ctx); err != nil {
@@ -43,7 +43,7 @@ func (t Turns) Enlarge(ctx context.Context, fair int, share *memory.Share, oldes
 			return fair, end, nil
 		}
 	}
-	return turnBytes, end, nil
+	return TurnBytes, end, nil
 }
 
 // take waits for a turn, which ends when the caller calls end, or by itself after a short time.

@@ -53,11 +53,11 @@ func TestReadsAreEnlargedOnlyWhileHalfOfTheShareIsFree(t *testing.T) {
 			}
 			end()
 		}
-		expect("with free memory", 0, turnBytes, 0)
+		expect("with free memory", 0, TurnBytes, 0)
 		share.Add(half)
 		expect("beside stalled subscribers", stalledAfter, fair, 0)
 		expect("while messages wait", 0, fair, 2*drainWait)
 		time.AfterFunc(drainWait/2, func() { share.Release(half) })
-		expect("while messages are sent", 0, turnBytes, drainWait)
+		expect("while messages are sent", 0, TurnBytes, drainWait)
 	})
 }
