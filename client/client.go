@@ -113,13 +113,12 @@ func newClient(opts []Option) (*Client, error) {
 	return c, nil
 }
 
-func (c *config) dialOptions() []grpc.DialOption {
+func (c *config) dialOptions(w *watchdog) []grpc.DialOption {
 	creds := insecure.NewCredentials()
 	if c.tls != nil {
 		creds = credentials.NewTLS(c.tls)
 	}
 	own := []grpc.DialOption{
-		grpc.WithTransportCredentials(creds),
 		grpc.WithChainUnaryInterceptor(c.hooks.unary),
 		grpc.WithDefaultCallOptions(
 			grpc.ForceCodecV2(wire.Codec()),
@@ -141,7 +140,7 @@ func (c *config) dialOptions() []grpc.DialOption {
 	if c.key != nil {
 		own = append(own, grpc.WithPerRPCCredentials(c.key))
 	}
-	return append(own, c.dial...)
+	return slices.Concat(own, w.dialOptions(creds), c.dial)
 }
 
 // Close cancels all calls and subscriptions and waits for background goroutines to exit. Puts that

@@ -31,17 +31,19 @@ type endpoint struct {
 // newEndpoint connects with nobody yet.
 func newEndpoint(c *Client, addr, cluster string) (*endpoint, error) {
 	e := &endpoint{addr: addr, cluster: cluster}
-	opts := c.cfg.dialOptions()
-	if cluster != "" {
-		opts = append(opts, meantFor(cluster)...)
-	}
 	for range c.cfg.connections {
+		l := newLane(c, e, nil)
+		opts := c.cfg.dialOptions(&l.watchdog)
+		if cluster != "" {
+			opts = append(opts, meantFor(cluster)...)
+		}
 		conn, err := grpc.NewClient(addr, opts...)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("address %q: %w", addr, err), e.close())
 		}
+		l.conn = conn
 		e.own = append(e.own, conn)
-		e.lanes = append(e.lanes, newLane(c, e, conn))
+		e.lanes = append(e.lanes, l)
 	}
 	return e, nil
 }
@@ -93,7 +95,7 @@ func (e *endpoint) sharedLane(size int, fallback *lane) *lane {
 	return fallback
 }
 
-// ready reports whether the lane has a connection. An idle lane starts to connect.
+// ready reports whether the lane has a connection that responds. An idle lane starts to connect.
 func (l *lane) ready() bool {
 	conn, ok := l.conn.(*grpc.ClientConn)
 	if !ok {
@@ -103,7 +105,7 @@ func (l *lane) ready() bool {
 	if state == connectivity.Idle {
 		conn.Connect()
 	}
-	return state == connectivity.Ready
+	return state == connectivity.Ready && !l.watchdog.avoided.Load()
 }
 
 // retire closes the endpoint if no put is under way over it, and tells whether it did. Who

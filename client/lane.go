@@ -35,6 +35,8 @@ type lane struct {
 	node   *endpoint
 	conn   grpc.ClientConnInterface
 
+	watchdog watchdog // has no effect on the connection of Over
+
 	// waiters is not global because each holds a channel, which must not pass from one
 	// testing/synctest bubble to another.
 	waiters sync.Pool
@@ -49,7 +51,9 @@ type lane struct {
 }
 
 func newLane(c *Client, node *endpoint, conn grpc.ClientConnInterface) *lane {
-	return &lane{client: c, node: node, conn: conn, open: make(map[string]*call), waiters: sync.Pool{New: newWaiter}}
+	l := &lane{client: c, node: node, conn: conn, open: make(map[string]*call), waiters: sync.Pool{New: newWaiter}}
+	l.watchdog.lane = l
+	return l
 }
 
 // putOne joins the record to the message that is being filled and waits.
