@@ -21,6 +21,7 @@ import (
 	"github.com/runnel-io/runnel/internal/lib/origin"
 	"github.com/runnel-io/runnel/node/internal/access"
 	"github.com/runnel-io/runnel/node/internal/admission"
+	"github.com/runnel-io/runnel/node/internal/apimetrics"
 	"github.com/runnel-io/runnel/node/internal/signout"
 	"github.com/runnel-io/runnel/node/observe"
 )
@@ -63,6 +64,7 @@ func (n *Node) serveAdmin() {
 	if l == nil || s.admin != nil {
 		return
 	}
+	apimetrics.RegisterReady(n.registry, n.healthy)
 	s.admin = &http.Server{
 		Handler:           adminapi.New(adminapi.Config{Ready: n.healthy, Registry: n.registry, Pprof: n.cfg.Pprof, CORSOrigins: n.cfg.CORSOrigins}),
 		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
@@ -76,7 +78,8 @@ func (n *Node) serveGRPC(s *servers) error {
 		return nil
 	}
 	_, refusals := n.forClients()
-	before, after := slices.Concat(refusals, grpcapi.Belong(func() string { return n.known().cluster })), grpcapi.Traced(n.cfg.Trace)
+	counted := apimetrics.NewCalls(n.registry, "grpc").ServerOptions()
+	before, after := slices.Concat(counted, refusals, grpcapi.Belong(func() string { return n.known().cluster })), grpcapi.Traced(n.cfg.Trace)
 	if n.cfg.GRPCTLS != nil {
 		secure, err := n.cfg.GRPCTLS.Option(n.log.With("part", "grpcapi"))
 		if err != nil {
@@ -121,6 +124,7 @@ func (n *Node) serveHTTP(s *servers) error {
 	h := admission.AWS(n.memory, awsapi.Config{
 		Services: n.services.AWS(), Logger: log, Stopping: s.stopping, CORSOrigins: n.cfg.CORSOrigins,
 		Guard: n.guard(), Audit: n.cfg.Audit, Observe: observe.NewRequests(n.registry).Answered, Trace: n.cfg.Trace,
+		Count: apimetrics.NewCalls(n.registry, "aws").Count,
 	})
 	n.serviceEnv.AWS.Connect(n.services.AWS(), h) // also without a listener
 	if l == nil {

@@ -25,6 +25,27 @@ groups:
         annotations:
           summary: "Raft group {{ $labels.group }} has no leader. Its shards reject writes."
 
+      - alert: RunnelNotReady
+        expr: runnel_ready == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is running but not ready. Its /readyz says why."
+
+      - alert: RunnelNoNodeReady
+        expr: max by (job) (runnel_ready) == 0 unless on (job) (up == 1 unless on (job, instance) runnel_ready) # older releases lack the metric
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node is ready, so a load balancer has nowhere to send requests."
+
+      - alert: RunnelRequestsFailing # the window is shorter than the wait, so one election does not fire it
+        expr: rate(runnel_api_failed_calls_total[2m]) / rate(runnel_api_calls_total[2m]) > 0.01
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} fails {{ $value | humanizePercentage }} of its {{ $labels.api }} calls with server errors."
+
       - alert: RunnelReplicaQuarantined
         expr: runnel_group_quarantined == 1
         labels: {severity: warning}

@@ -449,3 +449,45 @@ tests:
           - exp_labels: {severity: warning, kind: job}
             exp_annotations: {summary: "A batch job has failed in the last hour, and will not be retried."}
       - {alertname: RunnelJobFailed, eval_time: 71m}
+
+  - interval: 1m
+    input_series: # a restarts; b stays unready; then all are. The other cluster has a node of an older release.
+      - {series: 'runnel_ready{job="runnel", instance="a"}', values: "1 1 0 1x16 0x10"}
+      - {series: 'runnel_ready{job="runnel", instance="b"}', values: "1x4 0x25"}
+      - {series: 'up{job="runnel", instance="a"}', values: "1x30"}
+      - {series: 'up{job="runnel", instance="b"}', values: "1x30"}
+      - {series: 'runnel_ready{job="mixed", instance="new"}', values: "1x15 0x15"}
+      - {series: 'up{job="mixed", instance="new"}', values: "1x30"}
+      - {series: 'up{job="mixed", instance="old"}', values: "1x30"}
+    alert_rule_test:
+      - {alertname: RunnelNotReady, eval_time: 4m}
+      - alertname: RunnelNotReady
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: runnel, instance: b}
+            exp_annotations: {summary: "b is running but not ready. Its /readyz says why."}
+      - {alertname: RunnelNoNodeReady, eval_time: 19m}
+      - alertname: RunnelNoNodeReady
+        eval_time: 22m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: runnel}
+            exp_annotations: {summary: "No node is ready, so a load balancer has nowhere to send requests."}
+
+  - interval: 1m
+    input_series: # a fails a quarter of its AWS calls for ten minutes; b meets one election; c fails rarely; d is idle
+      - {series: 'runnel_api_calls_total{api="aws", instance="a"}', values: "0+600x30"}
+      - {series: 'runnel_api_failed_calls_total{api="aws", instance="a"}', values: "0x4 150+150x9 1500x15"}
+      - {series: 'runnel_api_calls_total{api="grpc", instance="b"}', values: "0+600x30"}
+      - {series: 'runnel_api_failed_calls_total{api="grpc", instance="b"}', values: "0x4 300x25"}
+      - {series: 'runnel_api_calls_total{api="grpc", instance="c"}', values: "0+600x30"}
+      - {series: 'runnel_api_failed_calls_total{api="grpc", instance="c"}', values: "0+1x30"}
+      - {series: 'runnel_api_calls_total{api="grpc", instance="d"}', values: "0x30"}
+      - {series: 'runnel_api_failed_calls_total{api="grpc", instance="d"}', values: "0x30"}
+    alert_rule_test:
+      - {alertname: RunnelRequestsFailing, eval_time: 7m}
+      - alertname: RunnelRequestsFailing
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: critical, api: aws, instance: a}
+            exp_annotations: {summary: "a fails 25% of its aws calls with server errors."}
+      - {alertname: RunnelRequestsFailing, eval_time: 18m}
