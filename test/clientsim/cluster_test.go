@@ -43,6 +43,8 @@ type cluster struct {
 	dying   errgroup.Group // closes the killed nodes
 	logger  *slog.Logger
 	log     strings.Builder // read it only after close
+	// configure, if set, changes a node's configuration before it starts.
+	configure func(*server, *node.Config) error
 }
 
 // server is a host, its disk, and the node that runs there.
@@ -126,6 +128,11 @@ func (c *cluster) start(s *server) error {
 	}
 	for _, other := range c.servers {
 		cfg.Join = append(cfg.Join, other.host.Addr(peerPort))
+	}
+	if c.configure != nil {
+		if err := c.configure(s, &cfg); err != nil {
+			return err
+		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
