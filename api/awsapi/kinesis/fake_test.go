@@ -3,6 +3,7 @@ package kinesis
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -185,7 +186,7 @@ func (f *fake) Put(_ context.Context, name string, records []broker.PutRecord) (
 		case "throttled":
 			res = broker.PutResult{Err: stream.Errorf(stream.CodeThroughputExceeded, "Rate exceeded for shard shardId-000000000001 in stream %s under account 000000000000.", name)}
 		case "lost":
-			res = broker.PutResult{Err: stream.Errorf(stream.CodeUnknownOutcome, "secret")}
+			res = broker.PutResult{Err: stream.Wrap(stream.CodeUnknownOutcome, errors.New("secret"), "node n2 did not respond")}
 		}
 		results = append(results, res)
 	}
