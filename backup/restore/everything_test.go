@@ -20,6 +20,7 @@ import (
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
@@ -181,6 +182,12 @@ func populate(t *testing.T, c *cluster) {
 	ctx := t.Context()
 	c.create(t, "orders", 1)
 	c.create(t, "packed", 16)
+	testenv.Eventually(t, "the row of strict mode is written", func() bool { // the API writes it only on nodes in that mode
+		return slices.ContainsFunc(c.nodes, func(n *node.Node) bool {
+			_, err := n.Broker().Cluster().ProposeMetadata(ctx, &metadata.RequireStrictAuth{})
+			return err == nil
+		})
+	})
 	check(t, c.put(ctx, newLedger(), "packed", "packed", 100, 10))
 	check(t, c.put(ctx, newLedger(), "orders", "plain", 5, 10))
 	for _, call := range []awsCall{

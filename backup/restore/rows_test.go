@@ -69,6 +69,7 @@ var fates = map[string]fate{
 	"MetaNode":                omitted,
 	"MetaSettings":            copied,
 	"MetaShard":               copied,
+	"MetaState auth":          rewritten,
 	"MetaState cluster":       rewritten,
 	"MetaState commitment":    copied,
 	"MetaState freeze":        omitted,

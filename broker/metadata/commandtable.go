@@ -73,6 +73,8 @@ var commandTable = newTable(
 	define(100, (*Machine).growKind, traits{blockedByBackup: true, minVersion: VersionRepair}),
 	define(101, (*Machine).reroute, traits{blockedByBackup: true, minVersion: VersionRepair}),
 	define(160, (*Machine).setQueue, traits{rate: perAccount(100), freesSpace: true, blockedByBackup: true, minVersion: VersionJournal}),
+	define(200, (*Machine).confirmStrictAuth, traits{minVersion: VersionStrictAuth}),
+	define(201, (*Machine).requireStrictAuth, traits{minVersion: VersionStrictAuth}),
 )
 
 // traits are the properties of a command besides its encoding and its effect.

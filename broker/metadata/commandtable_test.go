@@ -27,6 +27,7 @@ var releasedNumbers = map[byte]string{
 	50: "AddGroups", 51: "SetCompression", 52: "BeginMove", 53: "FinishMove", 54: "DropSpans",
 	100: "GrowKind", 101: "Reroute", 160: "SetQueue",
 	66: "BeginRestore", 67: "FinishRestore", 68: "CreateCopy", 69: "ReshardCopy", 70: "SetRole",
+	200: "ConfirmStrictAuth", 201: "RequireStrictAuth",
 }
 
 // lastOfVersion3 is the highest number that a binary of format version 3 can decode.

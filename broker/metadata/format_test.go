@@ -86,6 +86,8 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 		name + "070518" + "0100" + strings.Repeat("00", 32) + "02010000" + "05" + "0130" + limits + strings.Repeat("00", 12),
 		"07" + "01000139" + "0103" + strings.Repeat("00", 32) + "02000100" + "00" + "00" + limits,
 		"07" + "0200" + name,
+		name + "05",
+		"01",
 	}
 	for i, c := range samples() {
 		head := "01" + hex.EncodeToString([]byte{specOf(c).number}) + "d209"

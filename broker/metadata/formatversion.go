@@ -10,7 +10,7 @@ import (
 // ProgramVersion is the newest version of the log, wire and disk formats that this binary
 // supports. The version in use is Topology.Version, which Finalize raises once every member
 // supports the new one.
-const ProgramVersion = VersionRepair + nextVersion
+const ProgramVersion = VersionStrictAuth + nextVersion
 
 // Format versions, named for what they add.
 const (
@@ -19,6 +19,8 @@ const (
 	VersionKinds   = 4 // data groups of kinds other than KindShards
 	VersionJournal = 5 // the journal, one pack per entry and stream, tiering, and queues
 	VersionRepair  = 6 // accepted losses of records, caps on stored bytes and regions, compression, and moves of shards
+
+	VersionStrictAuth = 7 // the requirement of strict authentication
 )
 
 // Readable returns an error if this binary does not support the format version in use.

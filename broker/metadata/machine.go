@@ -140,7 +140,7 @@ func (m *Machine) Restore(r storage.Reader) error {
 		return err
 	}
 	for _, restore := range []func(storage.Reader) error{
-		m.restoreGroupKinds, m.restoreSettings, m.restoreConsumers, m.restoreCommitment, m.restoreKeys, m.restoreTombstones, m.restoreDeliveries, m.restoreDocuments,
+		m.restoreAuth, m.restoreGroupKinds, m.restoreSettings, m.restoreConsumers, m.restoreCommitment, m.restoreKeys, m.restoreTombstones, m.restoreDeliveries, m.restoreDocuments,
 	} {
 		if err := restore(r); err != nil {
 			return err

@@ -41,6 +41,9 @@ func portable(k, v []byte, definition func([]byte) ([]byte, error)) (out []byte,
 		return v, true, err
 	}
 	switch name, _ := key.ParseMetaState(k); name {
+	case authRow:
+		v, err = portableAuth(v)
+		return v, true, err
 	case freezeRow:
 		return nil, false, nil
 	case systemRow:

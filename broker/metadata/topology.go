@@ -75,6 +75,7 @@ type Topology struct {
 	Version        uint32 // of formats in use
 	ReplaceAfterMs int64  // a node lost for longer is replaced; 0 = never
 
+	auth       authState // stored in a row of its own
 	superseded chan struct{}
 }
 

@@ -127,7 +127,7 @@ func (n *node) now() time.Time { return time.Now().Add(time.Duration(n.clockOffs
 
 // waitForStoreUpgrade waits until the node's store has followed the cluster's format version. That
 // marker lets an older binary reject the directory before it changes a file, so every new format
-// version must raise newestFormat in package storage.
+// version must raise newestVersion in package storage.
 func (n *node) waitForStoreUpgrade() {
 	n.t.Helper()
 	testenv.Eventually(n.t, "the node at "+n.GRPC+" raises the format of its store", func() bool {
