@@ -49,6 +49,7 @@ func (c core) Register(r *service.Registry) error {
 	operatorapi.RegisterCompression(r, n.broker, home)
 	operatorapi.RegisterRepair(r, n.broker, home)
 	operatorapi.RegisterStreamRestore(r, n.broker)
+	operatorapi.RegisterStrictAuth(r, n.agreement.auth)
 	service.ServeMetadata(n.broker)
 	grpcapi.RegisterKeys(s, access.KeyStore{Broker: n.broker}, grpcapi.KeysConfig{Home: home, AdmitPolicy: admitPolicy})
 	n.registerDisks()
@@ -64,8 +65,12 @@ func (c core) vitals() (operatorapi.Vitals, error) {
 	}, err
 }
 
-// Run watches the disk. The broker runs its own background work.
+// Run watches the disk and compares this node with the others. The broker runs its own background work.
 func (c core) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	wait := c.n.checkAgreement(ctx)
+	defer wait()
+	defer cancel() // also after a panic
 	c.n.watchDisk(ctx)
 	return nil
 }

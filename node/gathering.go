@@ -197,7 +197,7 @@ func (g *gathering) join(ctx context.Context, by *nodev1.Greeting) (done bool, e
 		return false, err
 	}
 	defer func() { err = errors.Join(err, conn.Close()) }()
-	me, err := json.Marshal(g.n.asMember())
+	me, err := json.Marshal(g.n.joinRequest())
 	if err != nil {
 		return false, fmt.Errorf("encode the join request: %w", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/host/peer"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	nodev1 "github.com/runnel-io/runnel/proto/node/v1"
@@ -69,7 +68,7 @@ func (l lobby) Join(ctx context.Context, req *nodev1.JoinRequest) (*nodev1.JoinR
 	if b == nil {
 		return nil, wire.Status(stream.Errorf(stream.CodeUnavailable, "node %s is starting", l.n.id))
 	}
-	var node metadata.Node
+	var node joinRequest
 	if err := json.Unmarshal(req.GetNode(), &node); err != nil {
 		return nil, wire.Status(stream.Wrap(stream.CodeInvalidArgument, err, "decode the join request"))
 	}
@@ -78,8 +77,14 @@ func (l lobby) Join(ctx context.Context, req *nodev1.JoinRequest) (*nodev1.JoinR
 	}
 	err := l.n.vet(ctx, &nodev1.Greeting{Node: node.ID, Address: node.Peer, Start: node.Start})
 	var answer broker.JoinAnswer
-	if err == nil {
-		answer, err = b.Join(ctx, node)
+	join := func() (err error) {
+		answer, err = b.Join(ctx, node.Node)
+		return err
+	}
+	if err == nil && node.WithoutStrictAuth {
+		err = l.n.agreement.auth.JoinWithout(ctx, node.ID, join)
+	} else if err == nil {
+		err = join()
 	}
 	if err != nil {
 		l.n.log.Warn("a node could not join", "node", node.ID, "address", node.Peer, "error", err)

@@ -97,6 +97,8 @@ type Config struct {
 	Services []func(*service.Env) service.Service
 	// DisabledServices names the built-in services that the node does not run; see docs/operations/services.md.
 	DisabledServices []string
+	// AllowDifferent names the flags in which this node may differ from the others without an alarm.
+	AllowDifferent []string
 
 	// Dial reaches other nodes and the sources of mirrors; nil is TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
@@ -154,6 +156,7 @@ type Node struct {
 	queryPeers querysvc.Peers
 	queries    *querysvc.Service
 	inProcess  inProcess
+	agreement  agreement
 
 	functionPeers functionsvc.Peers
 
@@ -186,7 +189,8 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	n.planMemory()
 	n.metrics = observe.NewLog(n.registry)
 	for _, open := range []func(context.Context) error{
-		n.openStore, n.openPart, n.openTier, n.openPeers, n.serveAdminEarly, n.gather, n.openHost, n.openBroker, n.openServices, n.balanceMemory, n.serve, n.startServices,
+		n.openStore, n.openPart, n.openTier, n.openBucketCheck, n.openPeers, n.serveAdminEarly, n.gather, n.openHost, n.openBroker, n.admitAuth,
+		n.openServices, n.balanceMemory, n.serve, n.startServices,
 	} {
 		if err := open(ctx); err != nil {
 			bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
@@ -246,6 +250,7 @@ func (n *Node) openBroker(ctx context.Context) error {
 			n.dataKeys = envelope.New(keys)
 			n.hostKinds(c)
 			n.tier.shared.Register(c)
+			n.registerAgreement(c)
 			n.queryPeers = querysvc.NewPeers(c)
 			n.functionPeers = functionsvc.NewPeers(c)
 			n.recorder = metricsvc.NewRecorder(c, n.home(), n.memory.Share(memory.Metrics).Max())
@@ -301,6 +306,9 @@ func (n *Node) healthy(ctx context.Context) error {
 			return errors.New("the node has not joined a cluster yet: " + *reason)
 		}
 		return errors.New("the node has not joined a cluster yet")
+	}
+	if err := n.agreement.auth.Waiting(); err != nil {
+		return err
 	}
 	if damage := n.broker.Repair().Unready(); damage != nil {
 		return fmt.Errorf("%w: %w", storage.ErrCorrupt, damage)
@@ -393,7 +401,7 @@ func (n *Node) close(ctx context.Context) error {
 	if n.host != nil {
 		errs = append(errs, wrap("close the groups", n.host.Close(ctx)))
 	}
-	errs = append(errs, n.closePeers(ctx), n.tier.close())
+	errs = append(errs, n.closePeers(ctx), n.tier.close(), n.agreement.buckets.Close())
 	if err := n.cfg.Trace.Close(ctx); err != nil { // nothing else depends on the collector
 		n.log.Warn("cannot flush the remaining traces", "error", err)
 	}

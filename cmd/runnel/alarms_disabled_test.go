@@ -15,7 +15,7 @@ func TestDisabledServiceAlarms(t *testing.T) {
 	t.Parallel()
 	restartWithout := func(n *testcluster.Node, services ...string) {
 		n.Stop()
-		n.Restart(func(cfg *node.Config) { cfg.DisabledServices = services })
+		n.Restart(func(cfg *node.Config) { cfg.DisabledServices, cfg.AllowDifferent = services, []string{"services"} })
 	}
 	for _, count := range []int{1, 3} {
 		t.Run(cli.Plural(count, "node"), func(t *testing.T) {

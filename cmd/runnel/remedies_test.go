@@ -74,7 +74,7 @@ func joinNode(t *testing.T, dir string) *running {
 	t.Helper()
 	nodes := clusterNow(t).Nodes
 	member := nodes[slices.IndexFunc(nodes, func(n clustercmd.NodeView) bool { return n.Reached && n.NotReady == "" })]
-	return startNodeCommand(t, dir, "server", "--peer", testnet.Addr(t), "--join", member.Peer, "--groups-per-node", "1", "--log-level", "error")
+	return startNodeCommand(t, dir, "server", "--peer", testnet.Addr(t), "--join", member.Peer, "--groups-per-node", "1", "--quotas", "off", "--log-level", "error")
 }
 
 func restartWith(n *testcluster.Node, change ...func(*node.Config)) {

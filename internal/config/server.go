@@ -6,6 +6,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/config/compared"
 )
 
 // Server is what `runnel server` can be told.
@@ -26,6 +28,8 @@ type Server struct {
 	ReplaceAfter  time.Duration
 	SnapshotRate  int // MiB/s
 	GroupsPerNode int // 0 follows the cores and the memory
+
+	AllowDifferent []string // flags in which the node may differ from the others
 }
 
 // Settings are the settings that fill d.
@@ -60,6 +64,13 @@ func (d *Server) Settings() *Settings {
 	s.Add(Setting{
 		Name: "groups-per-node", Usage: "`COUNT` of Raft groups of shards that this node leads, which also sets its share of the load; 0 chooses 1 to 4 by cores and memory", Default: "0",
 		Parse: Int(&d.GroupsPerNode, 0, 32),
+	})
+	s.Add(Setting{
+		Name: "allow-different", Usage: "comma-separated `FLAGS`, without dashes, in which this node differs from the others on purpose, e.g. services; they raise no alarm",
+		Parse: func(text string) error {
+			d.AllowDifferent = splitList(text)
+			return compared.CheckExempt(d.AllowDifferent)
+		},
 	})
 	s.Check(func() error { return distinct(append(d.listeners(), listener{"peer", d.Peer})) })
 	s.Check(d.sound)

@@ -112,6 +112,9 @@ func (s *Service) claimBucket(ctx context.Context, account, bucket string) error
 	case claim.Created(), slices.ContainsFunc(users, func(user string) bool { return user != account }):
 		return stream.Errorf(stream.CodeAccessDenied, bucketOfAnother, bucket)
 	}
+	if err := s.AwaitSharedBuckets(ctx); err != nil { // a bucket that looks empty here may not be
+		return err
+	}
 	switch empty, err := s.bucketIsEmpty(ctx, bucket); {
 	case !empty && owner == "" && len(users) > 0:
 		// The account began to use the bucket without this check. It may go on, but it gets no

@@ -57,6 +57,9 @@ const tableOwner = "runnel.channel"
 
 // CreateChannelTable creates the Iceberg table of the named channel, with the columns of its schema.
 func (s *Service) CreateChannelTable(ctx context.Context, name string, c *definition.Channel) error {
+	if err := s.AwaitSharedBuckets(ctx); err != nil { // the table's first file may go into a bucket
+		return err
+	}
 	t := c.Table
 	of, _, _, err := catalog.ParseSchemaARN(t.Schema)
 	if err != nil {

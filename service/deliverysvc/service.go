@@ -45,6 +45,8 @@ type Config struct {
 	Buckets func(bucket, kmsKey string) (destination.Store, error)
 	// Place says where Buckets keeps its objects. If it is zero, the node does not serve the S3 API.
 	Place Place
+	// UnservedDir is the directory of the buckets if Place.Exposes is set. Delivery still writes there.
+	UnservedDir string
 	// OwnBuckets is set if no other node sees the objects in Buckets.
 	OwnBuckets bool
 	// Memory limits the bytes of records on their way to destinations; 0 is delivery.DefaultMemory.
@@ -77,6 +79,8 @@ type Service struct {
 	OnEvent func(delivery.Event)
 	// Lake, if set before Register, lets delivery streams append to the Iceberg tables of the node's own catalog.
 	Lake *lake.Lake
+	// BucketCheck, if set before Register, holds back delivery and other users of the buckets.
+	BucketCheck BucketCheck
 
 	env     *service.Env
 	cfg     Config
@@ -147,6 +151,7 @@ func (s *Service) Run(ctx context.Context) error {
 		return nil
 	}
 	s.awaitMetadata(ctx)
+	s.awaitBucketCheck(ctx)
 	var registering sync.WaitGroup
 	registering.Go(supervise.Func(ctx, func() { s.backlog.run(ctx) }))
 	s.engine.Run(ctx)
@@ -231,6 +236,9 @@ func (s *Service) Status(name string) (delivery.Status, bool) {
 func (s *Service) retry(ctx context.Context, name string, version int, which setaside.Which, dryRun bool) (delivery.Again, error) {
 	if s.engine == nil {
 		return delivery.Again{}, stream.Errorf(stream.CodeUnavailable, "Delivery is not enabled on this server.")
+	}
+	if err := s.AwaitSharedBuckets(ctx); err != nil {
+		return delivery.Again{}, err
 	}
 	return s.engine.DeliverAgain(ctx, name, version, which, dryRun)
 }

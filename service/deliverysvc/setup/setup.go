@@ -37,7 +37,7 @@ func Open(ctx context.Context, cfg *config.Node, log *slog.Logger) (c deliverysv
 	c.Buckets, c.Place = buckets.Bucket, deliverysvc.Place{Dir: buckets.Dir(), Remote: buckets.Remote()}
 	if flag := exposedSetting(cfg, c.Place.Dir); flag != "" {
 		log.Warn("the S3 API is off because the delivery directory contains the node's own files; give --delivery-to a directory of its own", "contains", flag)
-		c.Place = deliverysvc.Place{Exposes: flag}
+		c.Place, c.UnservedDir = deliverysvc.Place{Exposes: flag}, buckets.Dir()
 	}
 	if cfg.DeliverySecrets != "" {
 		if c.Secrets, err = secrets.Open(cfg.DeliverySecrets); err != nil {

@@ -42,7 +42,7 @@ Exit code 10 means that the state of the cluster does not allow the change; the 
 	cmd.AddCommand(
 		newClusterStatus(std), newClusterAdd(std), newClusterDrain(std), newClusterUndrain(std), newClusterRemove(std), newClusterReplace(std),
 		newClusterBalance(std), newClusterTransfer(std), newClusterRebuild(std), newClusterFinalize(std), local.ClusterRecover(std),
-		newClusterMove(std), newClusterResume(std), newClusterVerify(std), newClusterAcceptLoss(std),
+		newClusterMove(std), newClusterResume(std), newClusterVerify(std), newClusterAcceptLoss(std), newClusterStrictAuth(std),
 	)
 	return cmd
 }

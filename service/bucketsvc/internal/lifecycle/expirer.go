@@ -42,7 +42,7 @@ func (e *Expirer) Run(ctx context.Context) {
 
 func (e *Expirer) sweepDue(ctx context.Context) (failures error) {
 	env := e.Buckets.Env
-	if !(jobs.Owner{KV: env.KV, Service: supervise.Buckets}).OwnsMetadata() || e.Buckets.Served() != nil {
+	if !(jobs.Owner{KV: env.KV, Service: supervise.Buckets}).OwnsMetadata() || e.Buckets.Served(ctx) != nil {
 		return nil
 	}
 	claims := bucketclaim.Expiring(env.Broker.Cluster().Metadata())

@@ -62,8 +62,9 @@ type Bucket struct {
 	wasCreated bool // when it was opened
 }
 
-// Served returns an error that wraps ErrNotServed if this node has no buckets to serve.
-func (r *Registry) Served() error {
+// Served returns an error that wraps ErrNotServed if this node has no buckets to serve, and one with
+// stream.CodeUnavailable while the other nodes may not see the same buckets.
+func (r *Registry) Served(ctx context.Context) error {
 	switch place := r.Delivery.BucketPlace(); {
 	case place.Exposes != "":
 		return fmt.Errorf("%w: their directory contains the node's %s. Give --delivery-to a directory of its own", ErrNotServed, place.Exposes)
@@ -74,7 +75,7 @@ func (r *Registry) Served() error {
 	case r.Delivery.BucketsUnshared():
 		return fmt.Errorf("%w: each node of this cluster has its own directory, and objects are not replicated. Start all nodes with --delivery-to set to a shared directory, or use an object store", ErrNotServed)
 	}
-	return nil
+	return r.Delivery.AwaitSharedBuckets(ctx)
 }
 
 func (r *Registry) define(name string, c bucketclaim.Claim) Definition {
@@ -99,7 +100,7 @@ func (r *Registry) claimFor(ctx context.Context, account, name string) (bucketcl
 
 // Open opens a bucket for an account. The caller must close it.
 func (r *Registry) Open(ctx context.Context, account, name string) (*Bucket, error) {
-	if err := r.Served(); err != nil {
+	if err := r.Served(ctx); err != nil {
 		return nil, err
 	}
 	// The directory is opened before its owner is read. If the name changes hands in between, the
@@ -123,6 +124,9 @@ func (r *Registry) Open(ctx context.Context, account, name string) (*Bucket, err
 func (r *Registry) OpenRemote(ctx context.Context, account, name string) (destination.Archive, error) {
 	if strings.Trim(name, ".") == "" || strings.Contains(name, "/") { // in a URL's path, it would select another bucket
 		return nil, store.ErrNoBucket
+	}
+	if err := r.Delivery.AwaitSharedBuckets(ctx); err != nil {
+		return nil, err
 	}
 	if _, err := r.claimFor(ctx, account, name); err != nil {
 		return nil, err
@@ -150,7 +154,7 @@ func (r *Registry) restoreDirectory(ctx context.Context, name string) (*store.Bu
 
 // List returns an account's buckets in name order. Outside strict mode, unclaimed buckets are everyone's.
 func (r *Registry) List(ctx context.Context, account string) ([]Definition, error) {
-	if err := r.Served(); err != nil {
+	if err := r.Served(ctx); err != nil {
 		return nil, err
 	}
 	claims, err := bucketclaim.All(ctx, r.Env.Broker)
@@ -183,7 +187,7 @@ func (r *Registry) List(ctx context.Context, account string) ([]Definition, erro
 
 // Create creates a bucket. It adopts one that the account has only delivered to so far.
 func (r *Registry) Create(ctx context.Context, d Definition) error {
-	if err := r.Served(); err != nil {
+	if err := r.Served(ctx); err != nil {
 		return err
 	}
 	if _, err := netip.ParseAddr(d.Name); err == nil || !validName.MatchString(d.Name) || strings.Contains(d.Name, "..") {

@@ -141,7 +141,7 @@ func (c *call) run(op *operation, known options) (err error) {
 	if h := c.w.Header(); h["Access-Control-Expose-Headers"] != nil {
 		h.Set("Access-Control-Expose-Headers", "*") // a page needs the ETag and the metadata
 	}
-	if err := c.Buckets.Served(); err != nil {
+	if err := c.Buckets.Served(c.ctx); err != nil {
 		return err
 	}
 	if c.query, c.header, err = known.read(c.HTTP); err != nil {

@@ -1,0 +1,119 @@
+package bucketcheck
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"regexp"
+	"time"
+
+	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// probeDir is where delivery keeps its temporary files. It exists even if the disk is full, is in no
+// bucket, and delivery removes what a crash leaves there.
+const probeDir = ".unfinished"
+
+var probeName = regexp.MustCompile(`^probe-[A-Z2-7]{1,64}$`)
+
+type probe struct {
+	Writer string `json:"Writer"`
+	Name   string `json:"Name"`
+	Remote bool   `json:"Remote"` // the writer uses an object store, and has created no file
+}
+
+type probeResponse struct {
+	Abstains bool   `json:"Abstains"`
+	Problem  string `json:"Problem"` // completes "node N ..."; "" if the node has found the probe
+}
+
+// verdict is the result of a round.
+type verdict struct {
+	probe
+	Problem string `json:"Problem"`
+	// Nodes are the writer and those that have found the probe or, with a Problem, those that have not.
+	Nodes []string `json:"Nodes"`
+}
+
+var (
+	probeCall   = cluster.Call[probe, probeResponse]{Name: "buckets.probe", Idempotent: true}
+	verdictCall = cluster.Call[verdict, cluster.Empty]{Name: "buckets.verdict", Idempotent: true}
+)
+
+func (p probe) path() string { return probeDir + "/" + p.Name }
+
+// write creates an empty file, which needs no free block.
+func (k *Checker) write(p probe) error {
+	if p.Remote {
+		return nil
+	}
+	if err := k.root.MkdirAll(probeDir, 0o755); err != nil {
+		return err
+	}
+	return k.root.WriteFile(p.path(), nil, 0o644)
+}
+
+func (k *Checker) remove(p probe) {
+	if p.Remote {
+		return
+	}
+	if err := k.root.Remove(p.path()); err != nil {
+		k.cluster.Logger().Warn("cannot remove a probe from the directory of the buckets", "error", err)
+	}
+}
+
+func (k *Checker) serveProbe(_ context.Context, p probe) (probeResponse, error) {
+	if !probeName.MatchString(p.Name) {
+		return probeResponse{}, stream.Errorf(stream.CodeValidation, "%.100q is not the name of a probe", p.Name)
+	}
+	if !k.takesPart() {
+		return probeResponse{Abstains: true}, nil
+	}
+	select {
+	case k.looking <- struct{}{}:
+		defer func() { <-k.looking }()
+	default:
+		return probeResponse{}, stream.Errorf(stream.CodeUnavailable, "the directory of the buckets is not responding")
+	}
+	problem := k.look(p)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.lastRound = time.Now(); problem == "" {
+		k.seen[p.Writer] = p.Name
+	}
+	return probeResponse{Problem: problem}, nil
+}
+
+// look returns why this node does not find a probe, or "".
+func (k *Checker) look(p probe) string {
+	switch {
+	case p.Remote && k.place.Remote:
+		return ""
+	case p.Remote:
+		return "uses a directory and node " + p.Writer + " an object store"
+	case k.place.Remote:
+		return "uses an object store and node " + p.Writer + " a directory"
+	case k.replaced():
+		return "must be restarted, because " + k.place.Dir + " was mounted, moved or replaced after its start"
+	}
+	switch _, err := k.root.Stat(p.path()); {
+	case errors.Is(err, fs.ErrNotExist):
+		return "does not see in " + k.place.Dir + " the files that node " + p.Writer + " writes"
+	case err != nil:
+		return "cannot read " + k.place.Dir + ": " + err.Error()
+	}
+	return ""
+}
+
+// replaced reports whether the path no longer leads to the directory that the node has opened. Delivery
+// and the S3 API keep using the open one, while queries use the path.
+func (k *Checker) replaced() bool {
+	opened, err := k.root.Stat(".")
+	if err != nil {
+		return false // look reports it
+	}
+	current, err := os.Stat(k.place.Dir)
+	return errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(opened, current)
+}
