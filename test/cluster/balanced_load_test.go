@@ -60,7 +60,7 @@ func (l *balancedLoad) put(k *kinesis.Client, call int) {
 	in, begun := &kinesis.PutRecordsInput{StreamName: new(streamName)}, time.Now()
 	for i, shard := range l.s.shards {
 		in.Records = append(in.Records, types.PutRecordsRequestEntry{
-			PartitionKey: new("k"), ExplicitHashKey: shard.HashKeyRange.StartingHashKey, Data: fmt.Appendf(nil, "%d/%d", call, i),
+			PartitionKey: new("k"), ExplicitHashKey: shard.HashKeyRange.StartingHashKey, Data: fmt.Appendf(nil, "%d/%d\n", call, i),
 		})
 	}
 	l.mu.Lock()
@@ -107,8 +107,9 @@ func (l *balancedLoad) resumed(since time.Time) (outage time.Duration) {
 	return outage
 }
 
-// verify ends the load, and checks that every acknowledged record is stored, and none twice.
-func (l *balancedLoad) verify() {
+// verify ends the load, and checks that every acknowledged record is stored, and none twice. It returns
+// the number of stored records.
+func (l *balancedLoad) verify() int {
 	t, k := l.s.t, l.s.kinesis(balancerAddr)
 	t.Helper()
 	l.stop()
@@ -127,7 +128,7 @@ func (l *balancedLoad) verify() {
 			}
 			for _, r := range page.Records {
 				if stored[string(r.Data)]++; stored[string(r.Data)] > 1 {
-					t.Errorf("record %s is stored twice", r.Data)
+					t.Errorf("record %q is stored twice", r.Data)
 				}
 			}
 			iterator, more = page.NextShardIterator, len(page.Records) > 0 || *page.MillisBehindLatest > 0
@@ -135,11 +136,12 @@ func (l *balancedLoad) verify() {
 	}
 	for record := range l.acknowledged {
 		if stored[record] == 0 {
-			t.Errorf("record %s was acknowledged, but is not stored", record)
+			t.Errorf("record %q was acknowledged, but is not stored", record)
 		}
 	}
 	if len(l.acknowledged) == 0 {
 		t.Error("no record was acknowledged")
 	}
 	t.Logf("%d records were acknowledged, and %d are stored", len(l.acknowledged), len(stored))
+	return len(stored)
 }

@@ -67,7 +67,7 @@ func foundSecured(t *testing.T, dirs map[int]string) *secured {
 	}
 	s.cluster = foundWith(t, dirs, settings)
 
-	env := s.run(1, "key", "create", "--output", "env")
+	env := s.run(1, "key", "create", "--operator", "--output", "env")
 	value := func(name string) string { return regexp.MustCompile(name + `='?([^'\s]+)`).FindStringSubmatch(env)[1] }
 	s.keyID, s.secret = value("AWS_ACCESS_KEY_ID"), value("AWS_SECRET_ACCESS_KEY")
 	s.trustNodes()
@@ -83,7 +83,8 @@ func host(node int) string { return fmt.Sprintf("10.77.%d.2", node) }
 // try runs an operator's command at a node.
 func (s *secured) try(node int, args ...string) processes.Result {
 	s.t.Helper()
-	return processes.Program{Binary: program(s.t)}.Run(s.t, append(args, "--endpoint", addr(node, grpcPort),
+	key := []string{"AWS_ACCESS_KEY_ID=" + s.keyID, "AWS_SECRET_ACCESS_KEY=" + s.secret}
+	return processes.Program{Binary: program(s.t), Env: key}.Run(s.t, append(args, "--endpoint", addr(node, grpcPort),
 		"--tls-ca", filepath.Join(s.certs, "ca.crt"),
 		"--tls-cert", filepath.Join(s.certs, "client-ann.crt"), "--tls-key", filepath.Join(s.certs, "client-ann.key"))...)
 }
@@ -166,7 +167,7 @@ func (s *secured) startBalancer() {
 
 func (s *secured) startPrometheus() {
 	dir := s.t.TempDir()
-	s.configure(dir, "prometheus/alerts.yml")
+	s.configure(dir, "prometheus/alerts.yml", "for: 15m # a rolling change takes a while", "for: 15s") // the only change
 	file := s.configure(dir, "prometheus/prometheus.yml", "one:", host(1)+":", "two:", host(2)+":", "three:", host(3)+":")
 	processes.Program{Binary: "prometheus"}.Spawn(s.t, "--config.file", file, "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", prometheusAddr)
 }

@@ -80,6 +80,9 @@ func (p *Peers) Watch(ctx context.Context, watched Watched) {
 			w.tasks.Go(func() { w.check(ctx, l, members) })
 		}
 		slow := w.Meter.Judge(time.Now())
+		if slow && !w.Table.View().Rank(p.cfg.Node).Slow {
+			p.cfg.Logger.Warn("this node is slow", "cause", w.Meter.Cause())
+		}
 		w.Table.Update(func(r *links.Report) { r.Slow = slow })
 		w.report(members)
 	}
