@@ -81,7 +81,7 @@ func (c *Cluster) skew(ctx context.Context, node string) (time.Duration, error) 
 func (c *Cluster) transferLeadership(g *Replica) {
 	ctx, cancel := context.WithTimeout(c.ctx, transferTimeout)
 	defer cancel()
-	if err := g.Raft.Transfer(ctx, c.preferredSuccessor(g.Raft.Members())); err != nil {
+	if err := c.transferAway(ctx, g.Raft); err != nil {
 		c.log.Warn("cannot transfer leadership", "group", g.ID, "error", err)
 	}
 }

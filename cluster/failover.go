@@ -108,7 +108,7 @@ func (c *Cluster) handOver(ctx context.Context, g transferable) error {
 		if leads, _ := g.Leadership(); !leads || c.otherVotersExited(ctx, g.Members()) {
 			return nil
 		}
-		err := g.Transfer(ctx, c.preferredSuccessor(g.Members()))
+		err := c.transferAway(ctx, g)
 		if err == nil {
 			continue
 		}

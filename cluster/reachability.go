@@ -29,15 +29,23 @@ type reachability struct {
 // Links returns the table of who can call whom. The owner of the peer connections keeps it current.
 func (c *Cluster) Links() *links.Table { return &c.reach.table }
 
-// MemberIDs returns the nodes that have not been removed, in order.
-func (c *Cluster) MemberIDs() []string {
-	var ids []string
+// LinkMembers returns the nodes that have not been removed, in order, and the metadata group's voters.
+func (c *Cluster) LinkMembers() (ids, voters []string) {
 	for _, n := range c.meta.Topology().Nodes {
 		if n.State != metadata.NodeRemoved {
 			ids = append(ids, n.ID)
 		}
 	}
 	slices.Sort(ids)
+	return ids, voterIDs(c.metaGroup().Members())
+}
+
+func voterIDs(members []raftlog.Member) (ids []string) {
+	for _, m := range members {
+		if m.Voter {
+			ids = append(ids, m.Node)
+		}
+	}
 	return ids
 }
 

@@ -12,11 +12,11 @@ import (
 	"github.com/runnel-io/runnel/raftlog"
 )
 
-// A leader yields its group to a voter with a better links.Rank. It decides that itself, because the
+// A leader yields its group to a voter that links.Group finds better. It decides that itself, because the
 // controller cannot give orders to a node that nobody can call.
 //
 // Invariant: leadership does not cycle while the ranks stand. A leader yields only to a strictly better
-// node, and the controller hands leadership only to nodes of the best rank.
+// node, and the controller hands leadership only to nodes than which none is better.
 
 const (
 	// yieldAfter is how long a better voter must have existed. After a fault or a repair, the nodes'
@@ -24,14 +24,14 @@ const (
 	yieldAfter = 4 * time.Second
 	// yieldUrgentlyAfter replaces it while some node cannot call the leader, and so fails calls.
 	yieldUrgentlyAfter = 2 * time.Second
-	// maxYieldDelay bounds the delay, which doubles whenever a group comes back although the rank has not
-	// changed. An older release's controller knows no ranks, and would return the group every few seconds.
+	// maxYieldDelay bounds the delay, which doubles whenever a group comes back although this node is still
+	// avoided. An older release's controller knows no ranks, and would return the group every few seconds.
 	maxYieldDelay = 10 * time.Minute
 	// maxSuccessorLag is how many entries a successor may lack. Writes wait while it catches up.
 	maxSuccessorLag = 128
 )
 
-// yieldState is the history of one group under this node's current rank.
+// yieldState is the history of one group since the links were last healthy.
 type yieldState struct {
 	since time.Time     // from when a better voter has existed; zero if none does
 	delay time.Duration // if longer than yieldAfter
@@ -42,7 +42,7 @@ func (c *Cluster) yieldLeadership(ctx context.Context) {
 	states := map[uint32]*yieldState{}
 	everyLinkCheck(ctx, func() {
 		view := c.Links().View()
-		if !view.Avoided(c.NodeID()) {
+		if !view.Avoided(c.NodeID()) && !view.Partial() {
 			clear(states)
 			return
 		}
@@ -57,13 +57,14 @@ func (c *Cluster) yieldLeadership(ctx context.Context) {
 				s = &yieldState{}
 				states[g.ID()] = s
 			}
-			var better []string
+			var group links.Group // has no voters unless this node leads
 			if leads, _ := g.Leadership(); leads {
-				better = slices.DeleteFunc(c.successors(view, g.Members()), func(node string) bool { return view.Rank(node).Compare(rank) >= 0 })
+				group = view.Group(voterIDs(g.Members()))
 			}
-			if s.due(len(better) > 0, rank.Uncallable) {
+			better, urgent := group.Better(c.NodeID()), rank.Uncallable || group.Strands(c.NodeID()) > 0
+			if s.due(len(better) > 0, urgent) {
 				transfers.Go(func() {
-					if c.yield(ctx, g, better) && !rank.Uncallable {
+					if c.yield(ctx, g, group, better) && !urgent {
 						s.since, s.delay = time.Time{}, min(2*max(s.delay, yieldAfter), maxYieldDelay)
 					}
 				})
@@ -88,33 +89,22 @@ func (s *yieldState) due(betterExists, urgent bool) bool {
 	return time.Since(s.since) >= max(s.delay, yieldAfter)
 }
 
-// successors returns the voters that could take over a group from this node, the best first.
-func (c *Cluster) successors(view *links.View, members []raftlog.Member) []string {
-	var voters []string
-	for _, m := range members {
-		if m.Voter {
-			voters = append(voters, m.Node)
-		}
+// transferAway hands a group to another voter. Raft chooses the one with the most entries, even if that
+// one cannot call the others, so the best-connected voter is tried first if they differ.
+func (c *Cluster) transferAway(ctx context.Context, g transferable) error {
+	view, voters := c.Links().View(), voterIDs(g.Members())
+	avoided := func(node string) bool { return node != c.NodeID() && view.Avoided(node) }
+	if found := view.Group(voters).Successors(c.NodeID()); len(found) > 0 && slices.ContainsFunc(voters, avoided) && g.Transfer(ctx, found[0]) == nil {
+		return nil
 	}
-	return view.Successors(c.NodeID(), voters)
-}
-
-// preferredSuccessor returns the voter to hand a group to. It returns "", which leaves the choice to Raft,
-// unless that could choose a worse one.
-func (c *Cluster) preferredSuccessor(members []raftlog.Member) string {
-	view := c.Links().View()
-	avoided := func(m raftlog.Member) bool { return m.Voter && m.Node != c.NodeID() && view.Avoided(m.Node) }
-	if found := c.successors(view, members); len(found) > 0 && slices.ContainsFunc(members, avoided) {
-		return found[0]
-	}
-	return ""
+	return g.Transfer(ctx, "")
 }
 
 // yield transfers a group to the first candidate that can take it at once, and reports whether it did.
-func (c *Cluster) yield(ctx context.Context, g *raftlog.Group, candidates []string) bool {
+func (c *Cluster) yield(ctx context.Context, g *raftlog.Group, group links.Group, candidates []string) bool {
 	// Groups begin with different ones among the best, so that one node does not get them all.
-	view, best := c.Links().View(), 1
-	for best < len(candidates) && view.Rank(candidates[best]).Compare(view.Rank(candidates[0])) == 0 {
+	best := 1
+	for best < len(candidates) && group.Compare(candidates[best], candidates[0]) == 0 {
 		best++
 	}
 	first := int(g.ID()) % best

@@ -20,7 +20,7 @@ func (n *Node) synced(seconds float64) {
 func (n *Node) watchLinks(ctx context.Context) {
 	c := n.broker.Cluster()
 	c.Health().Add(n.linkConditions)
-	n.peers.Watch(ctx, peer.Watched{Members: c.MemberIDs, Table: c.Links(), Meter: &n.latencies})
+	n.peers.Watch(ctx, peer.Watched{Members: c.LinkMembers, Table: c.Links(), Meter: &n.latencies})
 }
 
 func (n *Node) linkConditions() (conditions []health.Condition) {

@@ -73,7 +73,7 @@ func (ctl *Controller) applyChange(ctx context.Context, c Change) error {
 		return nil
 	case ChangeTransfer:
 		if view := ctl.cluster.Links().View(); view.Rank(c.Node).Uncallable && view.Avoided(c.Node) {
-			return stream.Errorf(stream.CodeInvalidArgument, "cannot transfer leadership to node %s: other nodes cannot reach it", c.Node)
+			return stream.Errorf(stream.CodeInvalidArgument, "cannot transfer leadership to node %s: it is cut off from other nodes", c.Node)
 		}
 		return ctl.cluster.WithLeader(ctx, c.Group, func(ctx context.Context, leader string) error {
 			return ctl.changeMember(ctx, leader, memberCall{Group: c.Group, Action: memberTransfer, Node: c.Node})

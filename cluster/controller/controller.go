@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker/placement"
 	"github.com/runnel-io/runnel/broker/placement/layout"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/host/links"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/raftlog"
 )
@@ -200,6 +201,7 @@ func (ctl *Controller) reset() {
 type clusterView struct {
 	topology *metadata.Topology
 	status   map[string]cluster.NodeStatus
+	links    *links.View     // set by classifyNodes
 	avoided  map[string]bool // nodes that should not lead, because of their links or their speed
 	nodes    []placement.Node
 	groups   []placement.Replicas // the data groups that have been created
@@ -263,7 +265,7 @@ func (ctl *Controller) classifyNodes(s *clusterView) {
 	}
 	now := time.Now()
 	s.active, s.avoided = map[string]bool{}, map[string]bool{}
-	view := ctl.cluster.Links().View()
+	s.links = ctl.cluster.Links().View()
 	for _, n := range s.topology.Nodes {
 		if _, reached := s.status[n.ID]; reached || ctl.seen[n.ID].IsZero() {
 			ctl.seen[n.ID] = now
@@ -279,6 +281,6 @@ func (ctl *Controller) classifyNodes(s *clusterView) {
 			one.State = placement.Draining
 		}
 		s.nodes = append(s.nodes, one)
-		s.active[n.ID], s.avoided[n.ID] = one.State == placement.Active, view.Avoided(n.ID)
+		s.active[n.ID], s.avoided[n.ID] = one.State == placement.Active, s.links.Avoided(n.ID)
 	}
 }

@@ -32,13 +32,7 @@ func successor(found map[string]cluster.NodeStatus, view *links.View, group uint
 	if !ok || !found[leader].Full {
 		return "", false
 	}
-	var voters []string
-	for _, m := range lead.Members {
-		if m.Voter {
-			voters = append(voters, m.Node)
-		}
-	}
-	for _, node := range view.Successors(leader, voters) {
+	for _, node := range view.Group(votersOf(lead)).Successors(leader) {
 		if !found[node].Full && caughtUp(found, group, node, lead) {
 			return node, true
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/placement"
 	"github.com/runnel-io/runnel/broker/placement/layout"
+	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/raftlog"
 )
@@ -107,7 +108,17 @@ func (ctl *Controller) expectsJoins(s clusterView) bool {
 func (s *clusterView) canLead(group uint32, node string) bool {
 	_, lead, ok := s.leaderOf(group)
 	votes := slices.Contains(lead.Members, raftlog.Member{Node: node, Voter: true})
-	return ok && votes && !s.status[node].Full && !s.avoided[node] && caughtUp(s.status, group, node, lead)
+	return ok && votes && !s.status[node].Full && !s.avoided[node] && caughtUp(s.status, group, node, lead) &&
+		(s.links == nil || !s.links.Partial() || s.links.Group(votersOf(lead)).Strands(node) == 0)
+}
+
+func votersOf(lead cluster.GroupReport) (voters []string) {
+	for _, m := range lead.Members {
+		if m.Voter {
+			voters = append(voters, m.Node)
+		}
+	}
+	return voters
 }
 
 // preferred returns the nodes with the avoided ones last.

@@ -99,7 +99,7 @@ func TestFirewalledLeaderGivesWay(t *testing.T) {
 			return fmt.Errorf("the firewalled node's readiness is %q", reason)
 		}
 		err := w.servers[a].Broker().Change(context.Background(), broker.Change{Op: broker.ChangeTransfer, Group: 1, Node: w.servers[leader].ID()})
-		if err == nil || !strings.Contains(err.Error(), "other nodes cannot reach it") {
+		if err == nil || !strings.Contains(err.Error(), "it is cut off from other nodes") {
 			return fmt.Errorf("a transfer to the firewalled node returned %w", err)
 		}
 		return nil

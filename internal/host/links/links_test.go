@@ -1,10 +1,13 @@
 package links
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
 // viewOf returns the view of nodes a, b, c and so on. "a>b" is a confirmed link without a route, "a>b/c"
@@ -21,8 +24,10 @@ func viewOf(size int, broken ...string) *View {
 		}
 		reports[node] = r
 	}
-	return newView(members, reports)
+	return newView(members, members[:min(size, 5)], reports)
 }
+
+var zoneFirewall = strings.Fields("a>d a>e a>f a>g b>d b>e b>f b>g c>d c>e c>f c>g")
 
 func TestAvoidedNodes(t *testing.T) {
 	for _, c := range []struct {
@@ -31,6 +36,7 @@ func TestAvoidedNodes(t *testing.T) {
 	}{
 		{"healthy", "", viewOf(3)},
 		{"the first node notices that another is down", "c", viewOf(3, "a>c?")},
+		{"a zone with most nodes cannot be called from the one with most voters", "defg", viewOf(7, zoneFirewall...)},
 		{"a node is down or firewalled", "c", viewOf(3, "a>c", "b>c")},
 		{"two of five are down", "de", viewOf(5, "a>d", "a>e", "b>d", "b>e", "c>d", "c>e")},
 		{"a node cannot dial", "a", viewOf(3, "a>b", "a>c")},
@@ -46,19 +52,76 @@ func TestAvoidedNodes(t *testing.T) {
 
 // Nodes of an older release send no report. A node that is down must not count against the one that does.
 func TestOnlyReporterIsNotBlamedForANodeThatIsDown(t *testing.T) {
-	v := newView([]string{"a", "b", "c"}, map[string]Report{"a": {Node: "a", Broken: []Link{{To: "c", Confirmed: true}}}})
+	all := []string{"a", "b", "c"}
+	v := newView(all, all, map[string]Report{"a": {Node: "a", Broken: []Link{{To: "c", Confirmed: true}}}})
 	if v.Avoided("a") || !v.Avoided("c") || v.Partial() {
 		t.Errorf("the ranks are %v", v.ranks)
 	}
 }
 
+func TestNodeThatCannotDialDoesNotDiscreditTheOnlyOtherReporter(t *testing.T) {
+	all, reports := []string{"a", "b", "c"}, viewOf(3, "a>b", "a>c").reports
+	delete(reports, "c")
+	if v := newView(all, all, reports); !v.Avoided("a") || v.Avoided("b") || v.Avoided("c") {
+		t.Errorf("the ranks are %v", v.ranks)
+	}
+}
+
 func TestSuccessorsCanWinAnElection(t *testing.T) {
-	if got := viewOf(5, "b>c", "b>d", "b>e", "a>c", "d>a/e").Successors("a", []string{"a", "b", "c", "d", "e"}); !slices.Equal(got, []string{"e", "d"}) {
+	v := viewOf(5, "b>c", "b>d", "b>e", "a>c", "d>a/e", "d>c/e")
+	if got := v.Group(v.members).Successors("a"); !slices.Equal(got, []string{"e", "d"}) {
 		t.Errorf("got %v", got)
 	}
 }
 
+// Whichever voter leads at first, yielding ends at one that every node which is owed service can call,
+// and that can call it. The simulation checks this with whole nodes, but with few patterns of five.
+func TestYieldingEndsAtALeaderForEveryNodeThatIsOwed(t *testing.T) {
+	rng, owed := testenv.Rand(t), 0
+	for range testenv.Size(3000, 300_000) {
+		size, share := 3+rng.IntN(5), rng.Float64()*0.6
+		members, cut := strings.Split("abcdefg"[:size], ""), map[pair]bool{}
+		for _, a := range members {
+			for _, b := range members {
+				cut[pair{a, b}] = a != b && rng.Float64() < share
+			}
+		}
+		var broken []string
+		for _, a := range members {
+			for _, b := range members {
+				switch relay := slices.IndexFunc(members, func(r string) bool { return !cut[pair{a, r}] && !cut[pair{r, b}] }); {
+				case !cut[pair{a, b}]:
+				case relay >= 0:
+					broken = append(broken, a+">"+b+"/"+members[relay])
+				default:
+					broken = append(broken, a+">"+b)
+				}
+			}
+		}
+		v := viewOf(size, broken...)
+		rng.Shuffle(size, reflect.Swapper(members))
+		g := v.Group(members[:3])
+		for _, leader := range g.voters {
+			if !majority(g.voters, func(voter string) bool { return v.Reaches(leader, voter) }) {
+				continue
+			}
+			for better := g.Better(leader); len(better) > 0; better = g.Better(leader) {
+				leader = better[0]
+			}
+			for _, node := range g.owed {
+				if owed++; !v.connected(node, leader) {
+					t.Fatalf("with %v, node %s keeps the group %v, which node %s cannot serve", broken, leader, g.voters, node)
+				}
+			}
+		}
+	}
+	if owed == 0 {
+		t.Error("no node was owed service")
+	}
+}
+
 func TestServesMoreNeedsAStrictSuperset(t *testing.T) {
+	all := strings.Split("abcde", "")
 	for _, c := range []struct {
 		a, b []uint32
 		want string
@@ -67,9 +130,10 @@ func TestServesMoreNeedsAStrictSuperset(t *testing.T) {
 		{[]uint32{1, 2}, []uint32{1, 2}, ""},
 		{[]uint32{1, 2}, []uint32{3}, ""},
 	} {
-		reports := viewOf(3, "a>b", "a>c", "b>c").reports // c is gone, and its empty report must not count
+		reports := viewOf(5, "a>b", "a>c", "b>c", "d>c", "e>c").reports // c is gone, and its empty report must not count
+		reports["d"], reports["e"] = Report{Node: "d", Broken: reports["d"].Broken, Unserved: c.a}, Report{Node: "e", Broken: reports["e"].Broken, Unserved: c.a}
 		reports["a"], reports["b"] = Report{Node: "a", Broken: reports["a"].Broken, Unserved: c.a}, Report{Node: "b", Broken: reports["b"].Broken, Unserved: c.b}
-		if got := newView([]string{"a", "b", "c"}, reports).ServesMore("a"); got != c.want {
+		if got := newView(all, all, reports).ServesMore("a"); got != c.want {
 			t.Errorf("a lacks %v and b lacks %v: got %q, want %q", c.a, c.b, got, c.want)
 		}
 	}
@@ -78,9 +142,9 @@ func TestServesMoreNeedsAStrictSuperset(t *testing.T) {
 func TestRestartedNodeReplacesItsReport(t *testing.T) {
 	members := []string{"a", "b"}
 	var before, after, other Table
-	before.SetMembers("a", members)
-	after.SetMembers("a", members)
-	other.SetMembers("b", members)
+	before.SetMembers("a", members, members)
+	after.SetMembers("a", members, members)
+	other.SetMembers("b", members, members)
 	before.Update(func(r *Report) { r.Slow = true })
 	after.Update(func(r *Report) { r.Unserved = []uint32{1} }) // reaches the same sequence number
 	other.Merge(append(before.View().Reports(), Report{Node: "removed", Seq: 9}))

@@ -52,21 +52,23 @@ type Table struct {
 	mu      sync.Mutex
 	self    string
 	members []string
+	voters  []string
 	reports map[string]Report
 	view    atomic.Pointer[View]
 }
 
-// SetMembers names this node and all members, in order, and drops the reports of other nodes.
-func (t *Table) SetMembers(self string, members []string) {
+// SetMembers names this node, all members in order, and the voters of the metadata group. It drops the
+// reports of other nodes.
+func (t *Table) SetMembers(self string, members, voters []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.self == self && slices.Equal(t.members, members) {
+	if t.self == self && slices.Equal(t.members, members) && slices.Equal(t.voters, voters) {
 		return
 	}
 	if t.reports == nil {
 		t.reports = map[string]Report{self: {Node: self, Seq: 1}}
 	}
-	t.self, t.members = self, members
+	t.self, t.members, t.voters = self, members, voters
 	maps.DeleteFunc(t.reports, func(node string, _ Report) bool { return node != self && !slices.Contains(members, node) })
 	t.publish()
 }
@@ -118,7 +120,7 @@ func (t *Table) View() *View {
 }
 
 // publish replaces the view. The caller holds t.mu.
-func (t *Table) publish() { t.view.Store(newView(t.members, maps.Clone(t.reports))) }
+func (t *Table) publish() { t.view.Store(newView(t.members, t.voters, maps.Clone(t.reports))) }
 
 // digest covers the reports' content too, because a restarted node can reuse a sequence number.
 func digest(reports []Report) uint64 {

@@ -66,7 +66,7 @@ func (p *Peers) serveProbe(request *wrapperspb.BytesValue) (*wrapperspb.BytesVal
 	}
 	w := p.watcher.Load()
 	if w == nil {
-		return nil, status.Errorf(codes.FailedPrecondition, "node %s is starting", p.cfg.Node)
+		return nil, status.Errorf(codes.Aborted, "node %s is starting", p.cfg.Node)
 	}
 	w.Table.Merge(theirs.Reports)
 	view := w.Table.View()

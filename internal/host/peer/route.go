@@ -103,11 +103,11 @@ func (s observedStream) RecvMsg(m any) error {
 	return err
 }
 
-// answered reports whether the result of a call came from the other node. A rejection counts, and so
-// does an older release that lacks the method.
+// answered reports whether the result of a call came from the other node. An older release that lacks
+// the method counts. A rejection of either node's identity does not, because every call would meet it.
 func answered(err error) bool {
 	switch status.Code(err) {
-	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
+	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.FailedPrecondition, codes.PermissionDenied:
 		return len(status.Convert(err).Details()) > 0
 	}
 	return true

@@ -32,8 +32,8 @@ const (
 
 // Watched is what Watch reads and keeps current.
 type Watched struct {
-	// Members returns the IDs of all members, including this node, in order.
-	Members func() []string
+	// Members returns the IDs of all members, including this node, in order, and the metadata group's voters.
+	Members func() (all, voters []string)
 	Table   *links.Table
 	Meter   *links.Meter
 }
@@ -64,7 +64,7 @@ type watcher struct {
 func (p *Peers) Watch(ctx context.Context, watched Watched) {
 	w := &watcher{Watched: watched, Peers: p}
 	defer w.tasks.Wait()
-	w.Table.SetMembers(p.cfg.Node, w.Members())
+	w.updateMembers()
 	p.watcher.Store(w)
 	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
@@ -74,8 +74,7 @@ func (p *Peers) Watch(ctx context.Context, watched Watched) {
 		case <-ctx.Done():
 			return
 		}
-		members := w.Members()
-		w.Table.SetMembers(p.cfg.Node, members)
+		members := w.updateMembers()
 		for _, l := range w.due(members) {
 			w.tasks.Go(func() { w.check(ctx, l, members) })
 		}
@@ -86,6 +85,12 @@ func (p *Peers) Watch(ctx context.Context, watched Watched) {
 		w.Table.Update(func(r *links.Report) { r.Slow = slow })
 		w.report(members)
 	}
+}
+
+func (w *watcher) updateMembers() []string {
+	members, voters := w.Members()
+	w.Table.SetMembers(w.cfg.Node, members, voters)
+	return members
 }
 
 // due returns the links to check now, and marks them as being checked.

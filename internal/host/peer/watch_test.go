@@ -72,7 +72,7 @@ func startMesh(t *testing.T, size int, old ...int) *mesh {
 		if !slices.Contains(old, i) {
 			p.Register(server)
 			watching.Go(func() {
-				p.Watch(ctx, Watched{Members: func() []string { return m.ids }, Table: table, Meter: new(links.Meter)})
+				p.Watch(ctx, Watched{Members: func() (all, voters []string) { return m.ids, m.ids[:3] }, Table: table, Meter: new(links.Meter)})
 			})
 		}
 		go func() { _ = server.Serve(listener) }() // fails when the test crashes the host
@@ -134,6 +134,18 @@ func TestLostRelayIsReplaced(t *testing.T) {
 		time.Sleep(6 * time.Second)
 		if _, err := m.call(t, 0, 1); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+// A wrong DNS entry leads to a node that responds, but only to reject the call.
+func TestAddressOfAnotherNodeIsABrokenLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := startMesh(t, 3)
+		m.peers[0].Learn("n01", m.hosts[2].Addr(7072))
+		time.Sleep(10 * time.Second)
+		if _, err := m.call(t, 0, 1); err != nil || !strings.Contains(fmt.Sprint(m.peers[0].Broken()), "this address belongs to node n02") {
+			t.Errorf("the call returned %v, and the broken links are %v", err, m.peers[0].Broken())
 		}
 	})
 }
