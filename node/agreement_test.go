@@ -12,7 +12,7 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/config/compared"
-	board "github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
@@ -23,7 +23,7 @@ import (
 )
 
 // alarmsOf returns the messages of a kind on all running nodes, by subject.
-func (c *trio) alarmsOf(kind board.Kind) map[string]string {
+func (c *trio) alarmsOf(kind health.Kind) map[string]string {
 	all := map[string]string{}
 	for _, n := range c.nodes {
 		if n == nil {
@@ -65,7 +65,7 @@ func TestDifferentSettingsRaiseAnAlarm(t *testing.T) {
 			}
 		})
 		time.Sleep(10 * time.Second)
-		id, alarms := c.nodes[2].ID(), c.alarmsOf(board.SettingDiffers)
+		id, alarms := c.nodes[2].ID(), c.alarmsOf(health.SettingDiffers)
 		for flag, want := range map[string]string{
 			"auth": `"form" on node ` + id + `, but "strict"`, "quotas": `"on" on node ` + id + `, but "off"`,
 			"services": `"all,-sql" on node ` + id + `, but "all"`, "keyring": `"fingerprint `,
@@ -80,14 +80,14 @@ func TestDifferentSettingsRaiseAnAlarm(t *testing.T) {
 			cfg.DisabledServices, cfg.AllowDifferent = []string{supervise.SQL}, []string{"services"}
 		}
 		time.Sleep(12 * time.Second)
-		if alarms := c.alarmsOf(board.SettingDiffers); len(alarms) > 0 {
+		if alarms := c.alarmsOf(health.SettingDiffers); len(alarms) > 0 {
 			t.Errorf("with a node that is down: %v", alarms)
 		}
 		if err := c.start(2, c.listen(2)); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
-		if alarms := c.alarmsOf(board.SettingDiffers); len(alarms) > 0 {
+		if alarms := c.alarmsOf(health.SettingDiffers); len(alarms) > 0 {
 			t.Errorf("with an allowed difference: %v", alarms)
 		}
 	})

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	board "github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/service/deliverysvc"
 	"github.com/runnel-io/runnel/stream"
@@ -30,7 +30,7 @@ func TestUnsharedBucketsAreHeldBack(t *testing.T) {
 					t.Fatalf("%s: node %d has the error %v, and delivery is paused for %q", when, i, err, paused)
 				}
 			}
-			if alarm := c.alarmsOf(board.BucketsUnshared)["--delivery-to"]; (alarm != "") != (problem != "") || !strings.Contains(alarm, problem) {
+			if alarm := c.alarmsOf(health.BucketsUnshared)["--delivery-to"]; (alarm != "") != (problem != "") || !strings.Contains(alarm, problem) {
 				t.Fatalf("%s: the alarm is %q, want %q", when, alarm, problem)
 			}
 		}
@@ -77,7 +77,7 @@ func TestUnsharedBucketsAreHeldBack(t *testing.T) {
 		if c.nodes[2], err = Start(t.Context(), cfg); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.nodes[2].delivery.AwaitSharedBuckets(t.Context()); stream.CodeOf(err) != stream.CodeUnavailable || len(c.alarmsOf(board.BucketsUnshared)) > 0 {
+		if err := c.nodes[2].delivery.AwaitSharedBuckets(t.Context()); stream.CodeOf(err) != stream.CodeUnavailable || len(c.alarmsOf(health.BucketsUnshared)) > 0 {
 			t.Errorf("a node that is alone must wait without an alarm, but got %v", err)
 		}
 	})

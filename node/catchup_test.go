@@ -14,9 +14,9 @@ import (
 	"github.com/runnel-io/runnel/storage/faultfs"
 )
 
-// health returns the result of a node's readiness check. It waits through an election of the metadata
+// readiness returns the result of a node's readiness check. It waits through an election of the metadata
 // group, but not for the minute after which a starting node gives up on a data group.
-func health(ctx context.Context, n *Node) error {
+func readiness(ctx context.Context, n *Node) error {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
 	return n.healthy(ctx)
@@ -72,7 +72,7 @@ func TestReadyOnceItHasCaughtUp(t *testing.T) {
 		if err := <-back; err != nil {
 			t.Fatal(err)
 		}
-		if err := health(ctx, c.nodes[2]); err != nil {
+		if err := readiness(ctx, c.nodes[2]); err != nil {
 			t.Error(err)
 		}
 	})
@@ -96,7 +96,7 @@ func TestReadyWithoutALostGroup(t *testing.T) {
 			s, err := last.Broker().ClusterStatus(ctx)
 			return err == nil && s.Groups[2].Leader == ""
 		})
-		if err := health(ctx, last); err != nil {
+		if err := readiness(ctx, last); err != nil {
 			t.Errorf("it served before: %v", err)
 		}
 

@@ -178,7 +178,7 @@ func TestFullFollowerComesBack(t *testing.T) {
 				if alarms := full.Broker().Cluster().Health().Disks().Conditions(); len(alarms) != 1 || !strings.Contains(alarms[0].Message, "cannot catch up") {
 					t.Errorf("the alarms are %+v", alarms)
 				}
-				if err := errors.Join(health(t.Context(), full), free(c)); err != nil {
+				if err := errors.Join(readiness(t.Context(), full), free(c)); err != nil {
 					t.Fatal(err)
 				}
 				c.awaitRecovery(2)

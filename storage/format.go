@@ -32,10 +32,11 @@ const (
 	repairFormat  = journalFormat + 1
 )
 
-// formatOf is the format that a store may have when the cluster uses a version of
-// formats. Whoever needs a newer one raises newestFormat together with
-// metadata.ProgramVersion, and has the versions before keep what they had: older
-// programs can not open what it makes.
+// newestFormat marks a store of format version 7 or later. Like journalFormat, it only permits blob
+// files. versionFile tells the later versions apart.
+const newestFormat = pebble.FormatValueSeparation
+
+// formatOf returns Pebble's format of a store whose cluster uses a format version.
 func formatOf(version uint32) pebble.FormatMajorVersion {
 	switch {
 	case version > repairVersion:
@@ -73,6 +74,9 @@ func (s *Store) RaiseFormat(version uint32) error {
 	to := formatOf(version)
 	// A new store gets the format of its cluster, which is no upgrade. Later changes are.
 	initial := version >= firstReleasedVersion && s.isNew.Swap(false)
+	if err := s.recordVersion(min(version, newestVersion), initial); err != nil {
+		return err
+	}
 	if to == firstFormat || s.journaled() && dbOf(s).FormatMajorVersion() >= to {
 		return nil
 	}

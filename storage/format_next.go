@@ -2,7 +2,5 @@
 
 package storage
 
-import "github.com/cockroachdb/pebble/v2"
-
-// newestFormat is of a program that stands for the next version in tests.
-const newestFormat = pebble.FormatValueSeparation
+// newestVersion is that of a program that stands for the next version in tests.
+const newestVersion = 8

@@ -2,5 +2,5 @@
 
 package storage
 
-// newestFormat is the newest of Pebble's formats that this program uses.
-const newestFormat = repairFormat
+// newestVersion is metadata.ProgramVersion, which this package cannot import.
+const newestVersion = 7

@@ -40,7 +40,7 @@ func TestOtherFormats(t *testing.T) {
 // TestFormatIsRaisedWithTheVersion: not by a start, and for good.
 func TestFormatIsRaisedWithTheVersion(t *testing.T) {
 	fs := NewCrashableMem()
-	for _, version := range []uint32{1, 2, 3, 4, 5, 6, 1} {
+	for _, version := range []uint32{1, 2, 3, 4, 5, 6, 7, 1} {
 		s := open(t, Config{Dir: "store", FS: fs})
 		before := dbOf(s).FormatMajorVersion()
 		if err := s.RaiseFormat(version); err != nil {
@@ -51,6 +51,21 @@ func TestFormatIsRaisedWithTheVersion(t *testing.T) {
 		}
 		set(t, s, true, "a", "1")
 		mustClose(t, s)
+	}
+}
+
+func TestEachVersionAfterSixExcludesOlderBinaries(t *testing.T) {
+	fs := NewCrashableMem()
+	s := open(t, Config{Dir: "store", FS: fs})
+	if err := s.RaiseFormat(7); err != nil || dbOf(s).FormatMajorVersion() <= repairFormat {
+		t.Errorf("version 7 has format %d, %v", dbOf(s).FormatMajorVersion(), err)
+	}
+	if err := s.recordVersion(newestVersion+1, false); err != nil { // as the next release does
+		t.Fatal(err)
+	}
+	mustClose(t, s)
+	if _, err := Open(Config{Dir: "store", FS: fs}); !errors.Is(err, ErrNewer) {
+		t.Errorf("a store of the next version opens with %v", err)
 	}
 }
 

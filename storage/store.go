@@ -218,7 +218,10 @@ func (s *Store) open() error {
 	if err != nil {
 		return fmt.Errorf("inspect %s: %w", s.cfg.Dir, namedAtLook(err))
 	}
-	if s.format, err = fitting(desc); err != nil {
+	if s.format, err = fitting(desc); err == nil {
+		err = s.checkVersion(newestVersion)
+	}
+	if err != nil {
 		return fmt.Errorf("open the store in %s: %w", s.cfg.Dir, err)
 	}
 	if err := s.checkManifest(desc); err != nil {

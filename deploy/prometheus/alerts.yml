@@ -276,7 +276,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A storage cap has expired records before they were read. Run 'runnel cluster status'."
+          summary: "Records have expired before a reader had finished them. Run 'runnel cluster status'."
 
       - alert: RunnelPausedByRestore
         expr: max by (kind) (runnel_health_conditions{kind="paused_by_restore"}) > 0

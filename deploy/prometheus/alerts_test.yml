@@ -313,7 +313,7 @@ tests:
         eval_time: 65m
         exp_alerts:
           - exp_labels: {severity: warning, kind: expired_unread}
-            exp_annotations: {summary: "A storage cap has expired records before they were read. Run 'runnel cluster status'."}
+            exp_annotations: {summary: "Records have expired before a reader had finished them. Run 'runnel cluster status'."}
       - alertname: RunnelMemoryShort
         eval_time: 65m
         exp_alerts:

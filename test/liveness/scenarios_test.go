@@ -98,6 +98,10 @@ func TestFirewalledLeaderGivesWay(t *testing.T) {
 		if reason := w.unready(leader); !strings.Contains(reason, "cannot reach the peer port of node "+w.servers[leader].ID()) {
 			return fmt.Errorf("the firewalled node's readiness is %q", reason)
 		}
+		shards, _ := w.servers[leader].Broker().Route(context.Background(), streamName)
+		if err := w.ledger.put(context.Background(), w.servers[leader], shards[0]); err == nil || !strings.Contains(err.Error(), "cannot reach the peer port") {
+			return fmt.Errorf("a put through the firewalled node returned %w", err)
+		}
 		err := w.servers[a].Broker().Change(context.Background(), broker.Change{Op: broker.ChangeTransfer, Group: 1, Node: w.servers[leader].ID()})
 		if err == nil || !strings.Contains(err.Error(), "it is cut off from other nodes") {
 			return fmt.Errorf("a transfer to the firewalled node returned %w", err)

@@ -29,6 +29,15 @@ func (p *put) pause(ctx context.Context, retry cluster.Retry) bool {
 	return retry.WaitIf(p.mayAwaitElection)
 }
 
+// noLeader returns the error of a put whose group has no known leader. Missing routes are the likely cause.
+func (p *put) noLeader() error {
+	routes := p.svc.cluster.Links().View().MissingRoutes(p.svc.cluster.NodeID())
+	if routes == "" || p.local {
+		return cluster.ErrNoLeader
+	}
+	return stream.Errorf(stream.CodeUnavailable, "%s; %s", cluster.ErrNoLeader.Message, routes)
+}
+
 // explainForward names the leader and the cause in the error of a put that failed on its way there.
 // Callers see only an error's Message, and the client that forwards puts keeps the cause out of that.
 func explainForward(node string, err error) error {

@@ -80,7 +80,7 @@ func (p *put) collect() {
 			continue
 		}
 		if batch.group == nil && (p.local || batch.node == "" || batch.node == p.svc.cluster.NodeID()) {
-			p.fail(batch.which, cluster.ErrNoLeader)
+			p.fail(batch.which, p.noLeader())
 			if !p.local {
 				p.again = append(p.again, batch.which...)
 			}
