@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
@@ -59,6 +60,11 @@ func partsContinue(t *testing.T, disk storage.FS, given []stream.Position) {
 		for _, n := range nodes {
 			if got, want := positions(ctx, t, n.Broker()), append(slices.Clone(given), next); !slices.Equal(got, want) || next < 1<<50 {
 				t.Errorf("node %s has %v, want %v", n.ID(), got, want)
+			}
+			for _, c := range n.Broker().Cluster().Health().Conditions() {
+				if c.Kind == health.ReplicaRolledBack {
+					t.Errorf("node %s has a false alarm: %s", n.ID(), c.Message)
+				}
 			}
 		}
 	})

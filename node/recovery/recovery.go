@@ -134,6 +134,10 @@ func (c *Config) plan(store *storage.Store) (Plan, error) {
 	if err := c.survey(store, meta, &p); err != nil {
 		return p, err
 	}
+	known, err := c.surveyUnapplied(store, meta.Founded(), &p)
+	if err != nil {
+		return Plan{}, err
+	}
 	for _, dir := range c.Survivors {
 		if err := c.borrow(&p, meta, dir); err != nil {
 			return Plan{}, fmt.Errorf("%w: %s: %w", ErrSurvivor, dir, err)
@@ -143,6 +147,9 @@ func (c *Config) plan(store *storage.Store) (Plan, error) {
 		if g.damage != nil {
 			return Plan{}, g.damage
 		}
+	}
+	if err := rejectUnknownGroups(store, known); err != nil {
+		return Plan{}, err
 	}
 	return p, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/node/recovery"
 	"github.com/runnel-io/runnel/storage"
 )
@@ -203,6 +204,9 @@ func (r *recoverCmd) show(p *recovery.Plan) error {
 	for _, replica := range p.PassedOver {
 		fmt.Fprintln(r.std.Out, "skipped:", replica)
 	}
+	for _, warning := range planWarnings(p) {
+		fmt.Fprintln(r.std.Out, "warning:", warning)
+	}
 	if r.parts > 0 {
 		fmt.Fprintln(r.std.Out, "\nRecovery loses the entries that only these nodes have, unless they become parts too:")
 	} else {
@@ -215,6 +219,15 @@ func (r *recoverCmd) show(p *recovery.Plan) error {
 	return t.Flush()
 }
 
+// planWarnings returns what the plan's groups put at risk besides their newest entries.
+func planWarnings(p *recovery.Plan) []string {
+	if !slices.ContainsFunc(p.Groups, func(g recovery.Group) bool { return g.Kind == kv.Kind.Name }) {
+		return nil
+	}
+	return []string{"the groups continue from different moments, so the streams that receive a table's changes or a SQL application's output " +
+		"may lack or repeat the records written shortly before the loss; check them afterwards"}
+}
+
 // planView is a plan as JSON.
 type planView struct {
 	Node       string          `json:"node"`
@@ -223,6 +236,7 @@ type planView struct {
 	Lost       []string        `json:"lost"`
 	Groups     []planGroupView `json:"groups"`
 	PassedOver []string        `json:"passedOver,omitempty"`
+	Warnings   []string        `json:"warnings,omitempty"`
 	Paused     []health.Paused `json:"paused,omitempty"`
 }
 
@@ -242,6 +256,7 @@ type planGroupView struct {
 
 func viewOfPlan(p *recovery.Plan, cluster string) planView {
 	v := planView{Node: p.Node, Cluster: p.Cluster, NewCluster: cluster, Lost: []string{}, Groups: []planGroupView{}, PassedOver: p.PassedOver}
+	v.Warnings = planWarnings(p)
 	for _, n := range p.Lost {
 		v.Lost = append(v.Lost, n.ID)
 	}
