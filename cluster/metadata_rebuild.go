@@ -20,6 +20,9 @@ func MarkMetadataRebuilding(store *storage.Store) error { return setFlag(store, 
 
 // rebuildMetadata replaces a replica that was opened in quarantine with an empty one.
 func (c *Cluster) rebuildMetadata(ctx context.Context, reason error) error {
+	if r := c.metaGroup().Rollback(); r.Diverged {
+		return fmt.Errorf("%w; the replica is not rebuilt, because %s; copy the data directory, then replace this node", reason, r.Reason)
+	}
 	if err := c.metaGroup().Close(ctx); err != nil {
 		return err
 	}

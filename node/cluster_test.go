@@ -25,6 +25,8 @@ type trio struct {
 	addrs [3]string
 	nodes [3]*Node
 	edit  func(i int, cfg *Config)
+	// rolledBack is set by a test that puts an old disk back. In any other, a node that reports one fails the test.
+	rolledBack bool
 }
 
 func startTrio(t *testing.T, edit func(i int, cfg *Config)) *trio {
@@ -82,6 +84,9 @@ func (c *trio) close(i int) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), clusterPatience)
 	defer cancel()
+	if alarms := c.rollbackAlarms(i); len(alarms) > 0 && !c.rolledBack {
+		c.t.Errorf("node %d has a false alarm: %v", i, alarms)
+	}
 	if err := c.nodes[i].Close(ctx); err != nil {
 		c.t.Errorf("stop node %d: %v", i, err)
 	}

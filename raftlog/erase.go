@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/raftlog/internal/history"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
 	"github.com/runnel-io/runnel/storage"
@@ -56,7 +57,7 @@ func (h *Host) Erase(id GroupID, sm StateMachine) error {
 		for _, s := range sm.Spans() {
 			b.DeleteRange(s.Lo, s.Hi)
 		}
-		snapshot.Forget(b, id)
+		h.forget(b, id)
 		snapshot.PutErased(b, id, snapshot.State{Index: owed.Index, Term: owed.Term})
 	})
 	if err == nil && suspect {
@@ -91,7 +92,14 @@ func (h *Host) eraseMetadata(sm StateMachine, owed logstore.Place) error {
 	if err := errors.Join(err, h.cfg.Store.Excise(sm.Spans()...)); err != nil {
 		return fmt.Errorf("erase the metadata replica: %w", err)
 	}
-	return commit(func(b *storage.Batch) { snapshot.Forget(b, MetadataGroup) })
+	return commit(func(b *storage.Batch) { h.forget(b, MetadataGroup) })
+}
+
+// forget removes how far a replica had come, and notes that it was erased on purpose. Its peers will
+// show that it lacks what it has acknowledged, which must not count as a rollback.
+func (h *Host) forget(b *storage.Batch, id GroupID) {
+	snapshot.Forget(b, id)
+	history.Put(b, id, history.Record{Node: h.cfg.NodeID, State: history.Erased})
 }
 
 // excise removes what of a group has tables of its own, without reading them.

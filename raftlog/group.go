@@ -33,6 +33,7 @@ type Group struct {
 
 	backlog   *backlog
 	transport guarded
+	monitor   *monitor                  // nil if the host has no transport
 	started   atomic.Pointer[raft.Raft] // raft, for what it calls itself
 	work      inflight
 	follower  *follower

@@ -16,10 +16,11 @@ import (
 // wait in it while too much is stored and not applied yet; heartbeats and votes
 // overtake them, so that a replica that is busy keeps its leader.
 type inbox struct {
-	from <-chan raft.RPC
-	to   chan raft.RPC
-	full func() bool
-	owed logstore.Place // see Host.owed
+	from    <-chan raft.RPC
+	to      chan raft.RPC
+	full    func() bool
+	owed    logstore.Place // see Host.owed
+	monitor *monitor       // may be nil
 	// voter is a member that votes by this replica's configuration: the one that is
 	// given, if it does; "" if nobody does. nil: it is not known yet.
 	voter atomic.Pointer[func(raft.ServerID) raft.ServerID]
@@ -30,8 +31,8 @@ type inbox struct {
 // retryHeld is how often is looked whether what waits may go on.
 const retryHeld = 5 * time.Millisecond
 
-func newInbox(from <-chan raft.RPC, full func() bool, owed logstore.Place) *inbox {
-	i := &inbox{from: from, to: make(chan raft.RPC), full: full, owed: owed, stop: make(chan struct{}), done: make(chan struct{})}
+func newInbox(from <-chan raft.RPC, full func() bool, owed logstore.Place, m *monitor) *inbox {
+	i := &inbox{from: from, to: make(chan raft.RPC), full: full, owed: owed, monitor: m, stop: make(chan struct{}), done: make(chan struct{})}
 	go i.run()
 	return i
 }
@@ -40,9 +41,28 @@ func (i *inbox) run() {
 	defer close(i.done)
 	var held []raft.RPC
 	var retry <-chan time.Time
+	var early []raft.RPC // votes and entries wait until the other voters could show a rollback
+	var introduced <-chan struct{}
+	if i.monitor != nil {
+		introduced = i.monitor.introduced
+	}
 	for {
 		select {
+		case <-introduced:
+			for _, rpc := range early {
+				if !i.refuses(rpc) && !i.pass(rpc) {
+					return
+				}
+			}
+			early, introduced = nil, nil
 		case rpc := <-i.from:
+			if i.monitor.takes(rpc) {
+				continue
+			}
+			if introduced != nil && (carriesEntries(rpc) || asksForVote(rpc)) {
+				early = append(early, rpc)
+				continue
+			}
 			if i.refuses(rpc) {
 				continue
 			}
@@ -72,6 +92,9 @@ func (i *inbox) run() {
 }
 
 func (i *inbox) pass(rpc raft.RPC) bool {
+	if i.monitor.rejects(rpc) {
+		return true
+	}
 	rpc.Command = i.vouched(rpc.Command)
 	select {
 	case i.to <- rpc:
@@ -93,7 +116,7 @@ func (i *inbox) refuses(rpc raft.RPC) bool {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	switch c := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
-		if owing(i.owed, c.LastLogTerm, c.LastLogIndex) {
+		if owing(i.owed, c.LastLogTerm, c.LastLogIndex) || !i.monitor.mayVote(c.LastLogIndex) {
 			rpc.Respond(&raft.RequestVoteResponse{RPCHeader: header, Term: c.Term}, nil)
 			return true
 		}
@@ -109,8 +132,13 @@ func (i *inbox) refuses(rpc raft.RPC) bool {
 			return true
 		}
 	case *raft.RequestPreVoteRequest:
-		if owing(i.owed, c.LastLogTerm, c.LastLogIndex) {
+		if owing(i.owed, c.LastLogTerm, c.LastLogIndex) || !i.monitor.mayVote(c.LastLogIndex) {
 			rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: header, Term: c.Term}, nil)
+			return true
+		}
+	case *raft.TimeoutNowRequest:
+		if err := i.monitor.mayStand(); err != nil {
+			rpc.Respond(&raft.TimeoutNowResponse{RPCHeader: header}, err)
 			return true
 		}
 	}
@@ -155,6 +183,14 @@ func known(voter func(raft.ServerID) raft.ServerID, id []byte) []byte {
 func carriesEntries(rpc raft.RPC) bool {
 	a, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	return ok && len(a.Entries) > 0
+}
+
+func asksForVote(rpc raft.RPC) bool {
+	switch rpc.Command.(type) {
+	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest:
+		return true
+	}
+	return false
 }
 
 // elect has the group hold an election now, as if another node had handed it the

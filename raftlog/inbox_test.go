@@ -32,7 +32,7 @@ func TestWhoLeadsNoMoreIsRefused(t *testing.T) {
 		"a candidate, whose term is new": {&raft.RequestVoteRequest{Term: 9, LastLogTerm: 8}, false},
 	} {
 		from := make(chan raft.RPC)
-		i := newInbox(from, func() bool { return false }, logstore.Place{})
+		i := newInbox(from, func() bool { return false }, logstore.Place{}, nil)
 		answers := make(chan raft.RPCResponse, 1)
 		state := strings.NewReader("a state")
 		from <- raft.RPC{Command: c.command, Reader: state, RespChan: answers}

@@ -27,7 +27,7 @@ func TestLeaderWithAHangingDisk(t *testing.T) {
 						return m.log.stuck()
 					}
 					return 0
-				}, func() bool { return false }, logstore.Place{})
+				}, func() bool { return false }, logstore.Place{}, nil)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -71,7 +71,7 @@ func TestFollowersWithAHangingState(t *testing.T) {
 				if r == removed {
 					full = func() bool { return false }
 				}
-				g, err := guard(tr, m.log.stuck, full, logstore.Place{})
+				g, err := guard(tr, m.log.stuck, full, logstore.Place{}, nil)
 				if err != nil {
 					t.Fatal(err)
 				}

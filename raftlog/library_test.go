@@ -262,7 +262,7 @@ func network(t *testing.T) *simnet.Net {
 // guarding is guard for a member.
 func guarding(t *testing.T, m *member, tr raft.Transport) raft.Transport {
 	t.Helper()
-	g, err := guard(tr, m.log.stuck, func() bool { return false }, logstore.Place{})
+	g, err := guard(tr, m.log.stuck, func() bool { return false }, logstore.Place{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

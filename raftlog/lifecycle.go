@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/runnel-io/runnel/internal/core/damage"
 	"github.com/runnel-io/runnel/raftlog/internal/hclogger"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
@@ -57,6 +58,9 @@ func (g *Group) raftConfig() *raft.Config {
 func (g *Group) open(sm StateMachine) error {
 	h := g.host
 	_, g.closer = sm.(Closer)
+	if err := g.loadHistory(); err != nil {
+		return err
+	}
 	applied, snap, err := snapshot.Load(h.cfg.Store, g.id)
 	if err != nil {
 		return err
@@ -155,6 +159,9 @@ func (g *Group) start() error {
 	running.Store(r)
 	voter := g.voter
 	t.inbox.voter.Store(&voter)
+	if g.monitor != nil {
+		g.monitor.start()
+	}
 	if g.alone() {
 		if err := t.inbox.elect(); err != nil { // then it comes when no leader has been heard of for long
 			g.log.Warn("cannot start an election immediately; waiting for the election timeout", "error", err)
@@ -177,7 +184,11 @@ func (g *Group) connect() (guarded, error) {
 	if err != nil {
 		return guarded{}, err
 	}
-	return guard(t, g.logs.Stuck, g.backlog.full, owed)
+	if m := g.monitor; m != nil {
+		m.send, m.owed = t, owed.Index
+		m.dropIfStale()
+	}
+	return guard(t, g.logs.Stuck, g.backlog.full, owed, g.monitor)
 }
 
 // newRaft starts the library, which panics when it can not read its log.
@@ -265,6 +276,8 @@ func (g *Group) teardown() {
 	defer close(g.gone)
 	<-g.opened
 	drained := g.work.drain()
+	marked := make(chan error, 1)
+	go func() { marked <- g.markSuspect() }() // now, in case the process is killed before the group has stopped
 	wait := patience
 	if g.refusal() != nil {
 		wait = brokenPatience
@@ -284,26 +297,37 @@ func (g *Group) teardown() {
 	}
 	err := g.shutdown()
 	g.follower.stop()
+	if err == nil && g.monitor != nil && g.raft != nil {
+		err = g.unlessStoreHangs(func() error { g.monitor.close(); return nil })
+	}
+	<-marked // its failure is repeated below
 	if err == nil {
-		err = errors.Join(g.markSuspect(), g.release())
+		err = errors.Join(g.markSuspect(), g.release()) // again, because a snapshot may have removed the mark
 	}
 	g.closeErr = err
 	g.nudge()
 }
 
-// markSuspect has a quarantine outlast the process as far as snapshots go: the next
-// keeps nothing of what is here. It runs when none can be installed any more.
+// markSuspect makes a data group's quarantine outlast the process: the next snapshot keeps nothing of
+// what is here, and a recovery prefers another replica. Damaged bytes are repaired in place, so they
+// mark only a replica that could offer them to a snapshot.
 func (g *Group) markSuspect() error {
-	if !g.closer || g.damage.Load() == nil || g.host.failed.Load() != nil {
+	reason := g.damage.Load()
+	if reason == nil || g.host.failed.Load() != nil || !g.closer && (g.id == MetadataGroup || damage.Physical(*reason)) {
 		return nil
 	}
-	done := make(chan error, 1)
-	go func() {
+	return g.unlessStoreHangs(func() error {
 		b := g.host.cfg.Store.NewBatch()
 		defer b.Close()
 		snapshot.PutSuspect(b, g.id)
-		done <- b.Commit(true)
-	}()
+		return b.Commit(true)
+	})
+}
+
+// unlessStoreHangs waits for a write, but only briefly once the store has failed.
+func (g *Group) unlessStoreHangs(write func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- write() }()
 	select {
 	case err := <-done:
 		return err

@@ -33,7 +33,7 @@ func TestEntriesAreWholeOnceTheLibraryRuns(t *testing.T) {
 
 	var got raft.Log
 	_, tr := raft.NewInmemTransport("n")
-	g, err := guard(tr, logs.Stuck, func() bool { return false }, logstore.Place{})
+	g, err := guard(tr, logs.Stuck, func() bool { return false }, logstore.Place{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -146,6 +146,9 @@ func (g *Group) Elect() error {
 		return err
 	}
 	defer g.work.done()
+	if err := g.monitor.mayStand(); err != nil {
+		return err
+	}
 	return g.transport.inbox.elect()
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/runnel-io/runnel/raftlog/entry"
+	"github.com/runnel-io/runnel/raftlog/internal/history"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
 )
@@ -69,6 +70,12 @@ func recoverGroup(cfg Config, id GroupID, node string, commands func(term uint64
 	}
 	if last == 0 {
 		return ErrNotHere
+	}
+	b := cfg.Store.NewBatch()
+	defer b.Close()
+	history.Delete(b, id) // the operator has chosen this log, whatever it lacks
+	if err := b.Commit(true); err != nil {
+		return err
 	}
 	term := max(l.Term(), lastTerm) + 1
 	if err := l.SetUint64([]byte("CurrentTerm"), term); err != nil {

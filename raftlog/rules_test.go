@@ -80,7 +80,7 @@ func newRecorder(t *testing.T, stuck func() time.Duration) (*recorder, guarded) 
 	t.Helper()
 	_, inmem := raft.NewInmemTransport("n")
 	r := &recorder{InmemTransport: inmem}
-	g, err := guard(r, stuck, func() bool { return false }, logstore.Place{})
+	g, err := guard(r, stuck, func() bool { return false }, logstore.Place{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,7 +157,7 @@ func TestEntriesWaitForWhatIsNotApplied(t *testing.T) {
 	in := make(chan raft.RPC)
 	var full atomic.Bool
 	full.Store(true)
-	i := newInbox(in, full.Load, logstore.Place{})
+	i := newInbox(in, full.Load, logstore.Place{}, nil)
 	defer i.close()
 	in <- raft.RPC{Command: &raft.AppendEntriesRequest{Term: 1, Entries: []*raft.Log{{}}}}
 	in <- raft.RPC{Command: &raft.AppendEntriesRequest{Term: 2}}
@@ -191,7 +191,7 @@ func TestEntriesAreSentUntilThereIsAnAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := newRecorder(t, nil)
 		f := &failing{recorder: r}
-		g, err := guard(f, func() time.Duration { return 0 }, func() bool { return false }, logstore.Place{})
+		g, err := guard(f, func() time.Duration { return 0 }, func() bool { return false }, logstore.Place{}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -231,7 +231,7 @@ func TestShortCutsAreRefused(t *testing.T) {
 	if _, err := g.AppendEntriesPipeline("", ""); !errors.Is(err, raft.ErrPipelineReplicationNotSupported) {
 		t.Errorf("a pipeline: %v", err)
 	}
-	if _, err := guard(struct{ raft.Transport }{r}, nil, nil, logstore.Place{}); err == nil {
+	if _, err := guard(struct{ raft.Transport }{r}, nil, nil, logstore.Place{}, nil); err == nil {
 		t.Error("a transport without pre-votes was accepted")
 	}
 	// The library asks for these by type.

@@ -110,6 +110,13 @@ func (v *simLife) open(id raftlog.GroupID, g *simGroup) error {
 	return nil
 }
 
+// checkNoRollback fails the run if a replica believes in a rollback. No fault of the simulation is one.
+func (v *simLife) checkNoRollback(g *raftlog.Group) {
+	if r := g.Rollback(); r.Reason != "" {
+		v.broken(errors.New("false alarm of a rollback: " + r.Reason))
+	}
+}
+
 // broken is told of what must not happen to a node that lives.
 func (v *simLife) broken(reason error) {
 	r := v.node.w.register
@@ -285,6 +292,7 @@ func (v *simLife) propose(id raftlog.GroupID, g *simGroup) {
 	rng := v.node.w.rand()
 	for v.ctx.Err() == nil {
 		group, m := g.get(), g.state()
+		v.checkNoRollback(group)
 		_, before := group.Leadership()
 		if err := group.Ready(v.ctx); err != nil {
 			v.pause(100 * time.Millisecond)

@@ -26,6 +26,7 @@ type guarded struct {
 	synced  func(index uint64) uint64                            // cuts an index to what is on disk here; nil: all is
 	fill    func(entries []*raft.Log, mostBytes int) []*raft.Log // see logstore.Log.Fill; nil: all are whole
 	owed    logstore.Place                                       // see Host.owed
+	monitor *monitor                                             // may be nil
 	log     *slog.Logger
 }
 
@@ -37,14 +38,14 @@ var (
 
 // guard wraps a transport; full tells whether entries have to wait, owed where the
 // log of who leads ends at least.
-func guard(t raft.Transport, stuck func() time.Duration, full func() bool, owed logstore.Place) (guarded, error) {
+func guard(t raft.Transport, stuck func() time.Duration, full func() bool, owed logstore.Place, m *monitor) (guarded, error) {
 	p, ok := t.(raft.WithPreVote)
 	if !ok {
 		return guarded{}, errors.New("the transport does not support pre-vote")
 	}
 	return guarded{
-		Transport: t, preVote: p, stuck: stuck, inbox: newInbox(t.Consumer(), full, owed), closing: &sync.Once{}, peers: &progress{}, owed: owed,
-		log: slog.New(slog.DiscardHandler),
+		Transport: t, preVote: p, stuck: stuck, inbox: newInbox(t.Consumer(), full, owed, m), closing: &sync.Once{}, peers: &progress{}, owed: owed,
+		monitor: m, log: slog.New(slog.DiscardHandler),
 	}, nil
 }
 
@@ -66,6 +67,9 @@ var errStuck = errors.New("not sending: the log's disk is unresponsive")
 func (g guarded) maySend() error {
 	if g.stuck() > stuckSilent && !planted.On(planted.StuckLeader) {
 		return errStuck
+	}
+	if g.monitor != nil && g.monitor.diverged.Load() {
+		return errDiverged
 	}
 	return nil
 }
@@ -110,6 +114,10 @@ func (g guarded) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *ra
 	if resp != nil && resp.Success && !heartbeat {
 		g.peers.answered(string(id), last)
 		g.pacer.Accepted(string(id), args.LeaderCommitIndex)
+		g.monitor.accepted(string(id), args)
+	}
+	if resp != nil && !resp.Success && !heartbeat && resp.Term <= args.Term && resp.LastLog < args.PrevLogEntry {
+		return g.monitor.beforeRepair(string(id))
 	}
 	return nil
 }
@@ -165,6 +173,16 @@ func (g guarded) mayStand(term, index uint64) error {
 	if owing(g.owed, term, index) {
 		return errOwing
 	}
+	if g.monitor != nil {
+		select {
+		case <-g.monitor.introduced:
+		case <-g.inbox.stop:
+			return ErrStopped
+		}
+	}
+	if err := g.monitor.mayStand(); err != nil {
+		return err
+	}
 	return g.maySend()
 }
 
@@ -179,6 +197,9 @@ func (g guarded) RequestVote(id raft.ServerID, to raft.ServerAddress, args *raft
 // InstallSnapshot sends if the disk answers.
 func (g guarded) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	if err := g.maySend(); err != nil {
+		return err
+	}
+	if err := g.monitor.beforeRepair(string(id)); err != nil {
 		return err
 	}
 	return g.Transport.InstallSnapshot(id, to, args, resp, data)

@@ -207,7 +207,7 @@ func (f *Findings) replicas(s *client.ClusterStatus, g *client.GroupStatus, name
 		case r.Quarantined != "" && g.ID == 0:
 			f.Add("replicas", Fail, fmt.Sprintf("the metadata replica of node %s is quarantined: %s", n.ID, r.Quarantined), `restart the node, which rebuilds a corrupt replica; if that fails, run "runnel cluster replace `+n.ID+`"`)
 		case r.Quarantined != "":
-			f.Add("replicas", Fail, fmt.Sprintf("%s on node %s is quarantined: %s", name, n.ID, r.Quarantined), `it is rebuilt automatically; "runnel cluster verify" waits for that, or says what prevents it`)
+			f.Add("replicas", Fail, fmt.Sprintf("%s on node %s is quarantined: %s", name, n.ID, r.Quarantined), `unless it has diverged, it is rebuilt automatically; "runnel cluster verify" waits for that, or says what prevents it`)
 		case counts && g.Last > last+farBehind:
 			f.Add("replicas", Warn, fmt.Sprintf("%s on node %s is %d entries behind", name, n.ID, g.Last-last), "if the lag grows, the node's disk, CPU or network is too slow")
 		}

@@ -62,8 +62,9 @@ func (r *rebuilds) of(group uint32, change func(*rebuild)) rebuild {
 
 func (r rebuild) dispensable() bool { return time.Since(r.vouched) < vouchedFor }
 
-// watchReplicas enters quarantined replicas into the ledger, and keeps the roster current.
+// watchReplicas enters quarantined replicas into the ledger, reports rolled-back ones, and keeps the roster current.
 func (s *Service) watchReplicas(ctx context.Context) {
+	s.cluster.Health().Add(s.rollbacks)
 	roster, _ := s.store.ReadFile(damage.RosterFile) // it is written again if it is unreadable
 	for recovered := s.cfg.Node == nil; retry.Sleep(ctx, watchEvery); {
 		if !s.noteQuarantined() && !recovered && s.hostsAll() {
@@ -80,7 +81,9 @@ func (s *Service) watchReplicas(ctx context.Context) {
 func (s *Service) noteQuarantined() (found bool) {
 	for _, r := range s.cluster.Replicas() {
 		if reason := r.Raft.Status().Quarantined; reason != nil && s.cluster.Replica(r.ID) == r {
-			s.ReplicaDamaged(r.ID, reason)
+			if s.keepDiverged(r.ID) == nil { // it has an alarm of its own, and nothing to repair
+				s.ReplicaDamaged(r.ID, reason)
+			}
 			found = true
 		}
 	}
@@ -229,6 +232,9 @@ func voters(members []raftlog.Member) (nodes []string) {
 // awaitWholeCopy has another replica of a group verify itself. That repairs what it lacks, from this node
 // if need be, so nothing is lost when this node's replica is erased afterwards.
 func (s *Service) awaitWholeCopy(ctx context.Context, group uint32) error {
+	if err := s.keepDiverged(group); err != nil {
+		return err
+	}
 	if s.rebuilds.of(group, nil).dispensable() {
 		return nil
 	}
@@ -317,6 +323,10 @@ func (s *Service) handleRetry(ctx context.Context, group uint32) (cluster.Empty,
 
 // BeforeErase lets a group's leader take what it lacks from this node's replica, which is about to be erased.
 func (s *Service) BeforeErase(ctx context.Context, group uint32) error {
+	// The controller drops an unassigned replica by itself. An assigned one is erased by "cluster rebuild".
+	if err := s.keepDiverged(group); err != nil && !slices.Contains(s.cluster.Topology().Replicas(group), s.cluster.NodeID()) {
+		return err
+	}
 	if s.rebuilds.of(group, nil).dispensable() {
 		return nil
 	}
