@@ -69,6 +69,9 @@ func TestResumeAfterRestoreAndRecovery(t *testing.T) {
 
 		out := must(t, "", "cluster", "recover", "--data-dir", dirs[0], "--unsafe", "--yes")
 		wantListed(t, out, "  ", callers...)
+		if !strings.Contains(out, "output may lack or repeat") {
+			t.Errorf("the recovery does not warn about SQL output:\n%s", out)
+		}
 		world.called.Clear()
 		nodes[0].Restart()
 		resume(recommended(t, out), 1, callers...)
