@@ -98,6 +98,7 @@ func (c *rewindable) snapshot(name string) (rewind func()) {
 	return func() {
 		c.stop(name)
 		c.disks[name] = old
+		time.Sleep(10 * time.Millisecond) // or the next process gets the messages that are still in flight
 	}
 }
 
