@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	alarms "github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 )
@@ -16,7 +16,7 @@ import (
 // rollbackAlarms returns the messages of node i's alarms of kind replica_rolled_back.
 func (c *trio) rollbackAlarms(i int) (messages []string) {
 	for _, alarm := range c.nodes[i].Broker().Cluster().Health().Conditions() {
-		if alarm.Kind == alarms.ReplicaRolledBack {
+		if alarm.Kind == health.ReplicaRolledBack {
 			messages = append(messages, alarm.Message)
 		}
 	}

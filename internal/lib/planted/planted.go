@@ -57,12 +57,12 @@ const (
 // Bugs of partial failures.
 const (
 	NoRelay          Bug = "no-relay"           // a node does not call through a third one
-	RelayRepeats     Bug = "relay-repeats"      // a put whose response a relay lost is sent again
+	RelayRepeats     Bug = "relay-repeats"      // a put whose connection was cut for a relay is sent again
 	UnreachableLeads Bug = "unreachable-leads"  // leadership stays with a node that others cannot call
 	SlowLeads        Bug = "slow-leads"         // leadership stays with a node that is much slower than its peers
 	FullDiskAppends  Bug = "full-disk-appends"  // a follower writes through its reserve
 	RolledBackVotes  Bug = "rolled-back-votes"  // a replica that lacks acknowledged entries keeps voting
-	RolledBackErased Bug = "rolled-back-erased" // such a replica is erased before a majority has verified its own copy
+	RolledBackErased Bug = "rolled-back-erased" // repair erases a replica with committed entries that the others lost to a rollback
 )
 
 // Bugs of value files.
