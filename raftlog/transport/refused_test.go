@@ -45,7 +45,7 @@ func startPeer(t *testing.T, id, cluster string, members ...string) *peerNode {
 	}
 	n.addr = lis.Addr().String()
 	srv := grpc.NewServer(append(n.ServerOptions(), grpc.ForceServerCodecV2(Codec(encoding.GetCodecV2(proto.Name))))...)
-	n.Register(srv)
+	n.Transport.Register(srv)
 	done := make(chan error, 1)
 	go func() { done <- srv.Serve(lis) }()
 	t.Cleanup(func() {

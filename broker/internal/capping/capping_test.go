@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/meter"
 	"github.com/runnel-io/runnel/broker/internal/shardview"
 	"github.com/runnel-io/runnel/broker/internal/testnode"
+	"github.com/runnel-io/runnel/broker/internal/unread"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/storage"
@@ -20,7 +21,7 @@ import (
 func withCap(t *testing.T, c caps.Cap, test func(*testing.T, *testnode.Node, *Service, *metadata.Stream)) {
 	synctest.Test(t, func(t *testing.T) {
 		var svc *Service
-		n := testnode.Start(t, testnode.Config{}, func(n *testnode.Node) { svc = New(n.Groups, n.Control, shardview.New(n.Groups, n.Keys)) })
+		n := testnode.Start(t, testnode.Config{}, func(n *testnode.Node) { svc = New(n.Groups, n.Control, unread.New(n.Groups, n.Control, shardview.New(n.Groups, n.Keys))) })
 		s := n.Create("capped", 1)
 		if _, err := svc.SetStream(t.Context(), s.Name, func(old *caps.Cap) { *old = c }); err != nil {
 			t.Fatal(err)
@@ -77,7 +78,7 @@ func TestOutdatedRoundsExpireNothingMore(t *testing.T) {
 		wantLeft := func(r round, records int64) {
 			t.Helper()
 			for range 5 {
-				if err := svc.expireOldest(t.Context(), r, r.limits[0], nil); err != nil {
+				if err := svc.expireOldest(t.Context(), r, r.limits[0], unread.Readers{}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -111,7 +112,7 @@ func TestUnreadableBlocksCountAndDoNotExpire(t *testing.T) {
 		g := svc.replica(s.OpenShards()[0].Group)
 		g.meter = meter.New(corruptBlocks{n.Cluster.Store()}, g.Machine)
 		r := overfill(n, svc, s)
-		err := svc.expireOldest(t.Context(), r, r.limits[0], nil)
+		err := svc.expireOldest(t.Context(), r, r.limits[0], unread.Readers{})
 		if size := r.sizes()[s.ID]; err != nil || size.Bytes < 2<<20 || g.floorMs(s.ID) != 0 {
 			t.Errorf("size = %+v, floor = %d, error = %v", size, g.floorMs(s.ID), err)
 		}
