@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/raftlog/internal/history"
 	"github.com/runnel-io/runnel/raftlog/logstore"
 )
 
@@ -116,7 +117,7 @@ func (i *inbox) refuses(rpc raft.RPC) bool {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	switch c := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
-		if owing(i.owed, c.LastLogTerm, c.LastLogIndex) || !i.monitor.mayVote(c.LastLogIndex) {
+		if owing(i.owed, c.LastLogTerm, c.LastLogIndex) || !i.monitor.mayVote(string(c.ID), history.Place{Index: c.LastLogIndex, Term: c.LastLogTerm}) {
 			rpc.Respond(&raft.RequestVoteResponse{RPCHeader: header, Term: c.Term}, nil)
 			return true
 		}
@@ -132,7 +133,7 @@ func (i *inbox) refuses(rpc raft.RPC) bool {
 			return true
 		}
 	case *raft.RequestPreVoteRequest:
-		if owing(i.owed, c.LastLogTerm, c.LastLogIndex) || !i.monitor.mayVote(c.LastLogIndex) {
+		if owing(i.owed, c.LastLogTerm, c.LastLogIndex) || !i.monitor.mayVote(string(c.ID), history.Place{Index: c.LastLogIndex, Term: c.LastLogTerm}) {
 			rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: header, Term: c.Term}, nil)
 			return true
 		}

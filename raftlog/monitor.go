@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/runnel-io/runnel/raftlog/internal/history"
+	"github.com/runnel-io/runnel/raftlog/snapshot"
 )
 
 // This file keeps a replica's history.Record up to date. rollback.go uses the record to find a replica
@@ -44,12 +45,13 @@ type monitor struct {
 	dirty    bool                     // the record differs from its row
 	urgent   bool                     // and must be synced
 	stored   map[string]history.Place // the last entry that each follower has accepted from this node
+	logEnds  map[string]history.Place // by each node's latest evidence since the replica opened
 	caughtUp time.Time                // when the state last left history.RolledBack
 }
 
 func newMonitor(g *Group, record history.Record) *monitor {
 	m := &monitor{
-		g: g, record: record, stored: map[string]history.Place{},
+		g: g, record: record, stored: map[string]history.Place{}, logEnds: map[string]history.Place{},
 		exchanges: make(chan raft.RPC, 16), wake: make(chan struct{}, 1), introduced: make(chan struct{}), stop: make(chan struct{}),
 	}
 	m.diverged.Store(record.State == history.Diverged)
@@ -258,6 +260,15 @@ func (g *Group) loadHistory() error {
 	if err != nil {
 		return err
 	}
+	// An older release erases a replica without knowing the record, whose verdict is then about another log.
+	erased, err := snapshot.LoadErased(g.host.cfg.Store, g.id)
+	if err != nil {
+		return err
+	}
+	if record.State == history.Diverged && record.LastErased != erased.Index {
+		record = history.Record{Node: record.Node, State: history.Erased}
+	}
+	record.LastErased = erased.Index
 	g.monitor = newMonitor(g, record)
 	if record.State == history.Diverged && g.id != MetadataGroup {
 		return fmt.Errorf("%w: %s", errDiverged, record.Reason)
@@ -273,7 +284,7 @@ func (m *monitor) dropIfStale() {
 	if term := m.termAt(c.Index); c.Index > max(last, m.g.settled()) || term != 0 && term != c.Term {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.record, m.dirty = history.Record{Node: m.record.Node, State: history.Erased}, true
+		m.record, m.dirty = history.Record{Node: m.record.Node, State: history.Erased, LastErased: m.record.LastErased}, true
 		m.diverged.Store(false)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -25,6 +26,8 @@ import (
 type evidence struct {
 	// Acknowledged is what the receiver is known to have had.
 	Acknowledged history.Place `json:"Acknowledged"`
+	// Last is where the sender's log ends.
+	Last history.Place `json:"Last"`
 	// Boundaries come only from a leader, which leads in Term.
 	Term       uint64             `json:"Term,omitempty"`
 	Boundaries []history.Boundary `json:"Boundaries,omitempty"`
@@ -99,14 +102,29 @@ func (m *monitor) introduceTo(node string) {
 func (m *monitor) evidenceFor(node string) []byte {
 	leads, term := m.g.Leadership()
 	m.countStored()
+	last := m.lastPlace()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	e := evidence{Acknowledged: m.record.Acknowledged[node]}
+	e := evidence{Acknowledged: m.record.Acknowledged[node], Last: last}
 	if leads {
 		e.Term, e.Boundaries = term, m.record.Boundaries
 	}
 	b, _ := json.Marshal(e) // plain data
 	return b
+}
+
+// lastPlace returns where the log ends. If that is unknown, it returns a place that no candidate has reached.
+func (m *monitor) lastPlace() history.Place {
+	r := m.g.started.Load()
+	if r == nil {
+		return history.Place{Term: math.MaxUint64}
+	}
+	index := r.LastIndex()
+	term := m.termAt(index)
+	if term == 0 && index > 0 {
+		term = m.g.logs.Term() // no entry has a later one
+	}
+	return history.Place{Index: index, Term: term}
 }
 
 func (m *monitor) exchange(node string) error {
@@ -170,6 +188,7 @@ func (m *monitor) judge(node string, encoded []byte) {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.logEnds[node] = e.Last
 	switch state := m.record.State; {
 	case state == history.Erased || state == history.RolledBack:
 		if m.record.Needed.Before(e.Acknowledged) {
@@ -220,19 +239,25 @@ func (m *monitor) mayStand() error {
 	return nil
 }
 
-// mayVote reports whether this replica may consider a candidate whose log ends at an index.
-func (m *monitor) mayVote(last uint64) bool {
+// mayVote reports whether this replica may consider a candidate whose log ends at a place.
+//
+// A rolled-back replica cannot vouch for its own log, so it helps only a candidate that is as up to date as
+// every other voter. Such a candidate has each committed entry that still exists. Without that, a group whose
+// nodes were all restored from snapshots of slightly different ages could never elect the newest.
+func (m *monitor) mayVote(candidate string, last history.Place) bool {
 	err := m.mayStand()
 	if !errors.Is(err, errRolledBack) {
 		return err == nil
 	}
-	// Of two voters, each has had every committed entry, and neither can be elected without the other.
 	r := m.g.started.Load()
 	if r == nil {
 		return false
 	}
-	voters := slices.DeleteFunc(membersOf(r.GetConfiguration().Configuration()), func(member Member) bool { return !member.Voter })
+	members := membersOf(r.GetConfiguration().Configuration())
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(voters) == 2 && last >= m.record.Needed.Index
+	return last.Index >= m.record.Needed.Index && !slices.ContainsFunc(members, func(other Member) bool {
+		end, known := m.logEnds[other.Node]
+		return other.Voter && other.Node != m.record.Node && other.Node != candidate && (!known || last.Before(end))
+	})
 }

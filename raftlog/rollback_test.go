@@ -169,6 +169,21 @@ func TestRolledBackReplicaDoesNotVote(t *testing.T) {
 	})
 }
 
+// Snapshots of three machines are never taken at the same moment.
+func TestNewestOfThreeSnapshotsLeads(t *testing.T) {
+	withRewindable(t, raftlog.Truncation{}, func(t *testing.T, c *rewindable) {
+		rewindB, rewindC := c.snapshot("b"), c.snapshot("c")
+		put(t, c.groups["a"], 10, 20, 1, 10)
+		time.Sleep(2 * time.Second)
+		c.stop("a")
+		rewindB()
+		rewindC()
+		c.start("a", "b", "c")
+		c.wantHealed("b", 20)
+		c.wantHealed("c", 21)
+	})
+}
+
 // A follower knows how much its leader had, from the commit index.
 func TestFollowerShowsRolledBackLeader(t *testing.T) {
 	withRewindable(t, raftlog.Truncation{}, func(t *testing.T, c *rewindable) {

@@ -60,6 +60,8 @@ type Record struct {
 	Reason string `json:"Reason,omitempty"`
 	// Needed is the most that a peer has shown an Erased or RolledBack replica to have acknowledged.
 	Needed Place `json:"Needed,omitzero"`
+	// LastErased is the index at which the log that was erased before this one ended, or 0.
+	LastErased uint64 `json:"LastErased,omitempty"`
 
 	// Acknowledged has, for other nodes, the index up to which they had the committed log on disk. The
 	// term is at least that of the entry.
