@@ -125,6 +125,9 @@ func comparedSettings(n *Node) settingcheck.Values {
 	}
 	if n.runsAny(supervise.Delivery, supervise.Buckets) {
 		values["delivery-to"], values["delivery-local"] = presence(cfg.Delivery.Buckets != nil && !cfg.Delivery.OwnBuckets), onOff(cfg.Delivery.Local)
+		if store := cfg.Delivery.Place.Remote; store != "" { // two endpoints may lead to one store, so this stops nothing
+			values["delivery-to"] = store
+		}
 	}
 	return values
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -69,6 +70,27 @@ func TestUnsharedBucketsAreHeldBack(t *testing.T) {
 		}
 		time.Sleep(12 * time.Second)
 		expect("after it has moved back", "")
+
+		// A node that cannot read the directory does not stop the others.
+		broken := t.TempDir()
+		if err := os.WriteFile(broken+"/.unfinished", nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		restartWith(deliverysvc.Place{Dir: broken})
+		time.Sleep(25 * time.Second)
+		alarms := c.alarmsOf(health.BucketsUnshared)
+		if err := c.nodes[0].delivery.AwaitSharedBuckets(t.Context()); err != nil || len(alarms) != 1 || alarms["--delivery-to of node "+c.nodes[2].ID()] == "" {
+			t.Fatalf("beside a broken mount, a healthy node has the error %v, and the alarms are %q", err, alarms)
+		}
+
+		places = [3]deliverysvc.Place{{Remote: "s3://one"}, {Remote: "s3://one"}, {Remote: "s3://two"}}
+		for i := range places {
+			c.restart(i)
+		}
+		time.Sleep(25 * time.Second)
+		if alarms := fmt.Sprint(c.alarmsOf(health.SettingDiffers)); !strings.Contains(alarms, `--delivery-to is "s3://two" on node `+c.nodes[2].ID()) {
+			t.Errorf("with two object stores, the alarms are %s", alarms)
+		}
 
 		c.stop()
 		cfg := peerConfig(t, c.disks[2], c.listen(2), c.addrs[:]...)

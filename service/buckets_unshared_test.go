@@ -13,7 +13,7 @@ func TestS3FailsFromTheStartIfEachNodeHasItsOwnDirectory(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		s3 := &s3Endpoint{tb: t}
 		testcluster.StartCluster(t, 3, func(cfg *node.Config) { s3.serving(t.TempDir())(cfg) })
-		for _, request := range []string{"PUT /lake", "GET /", "GET /lake?list-type=2", "GET /lake/k"} {
+		for _, request := range []string{"PUT /lake", "DELETE /lake", "GET /lake?list-type=2", "GET /lake/k"} {
 			s3.expect(request, "", 503, "do not share one --delivery-to")
 		}
 	})

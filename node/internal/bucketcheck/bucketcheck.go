@@ -47,6 +47,9 @@ type Checker struct {
 	lastRound time.Time         // of any node
 	problem   verdict           // the last bad one, until it is cleared
 	problemAt time.Time
+	// unusable is why this node's last access to the directory failed. It says nothing about the other
+	// nodes, which keep using their buckets.
+	unusable error
 }
 
 // Open returns a checker, which must be registered before it is used.
@@ -120,6 +123,12 @@ func (k *Checker) Unshared() bool {
 func (k *Checker) conditions() []health.Condition {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if k.problem.Problem == "" && k.unusable != nil {
+		return []health.Condition{{
+			Kind: health.BucketsUnshared, Subject: "--delivery-to of node " + k.cluster.NodeID(), Remedy: "repair the mount, and restart the node",
+			Message: "node " + k.cluster.NodeID() + " cannot use --delivery-to: " + k.unusable.Error(),
+		}}
+	}
 	if k.problem.Problem == "" {
 		return nil
 	}

@@ -16,6 +16,11 @@ import (
 // bucket, and delivery removes what a crash leaves there.
 const probeDir = ".unfinished"
 
+// fileTimeout is below callTimeout, so that a node whose mount hangs notices that itself.
+const fileTimeout = 2 * time.Second
+
+var errHangs = errors.New("the directory is not responding")
+
 var probeName = regexp.MustCompile(`^probe-[A-Z2-7]{1,64}$`)
 
 type probe struct {
@@ -44,67 +49,100 @@ var (
 
 func (p probe) path() string { return probeDir + "/" + p.Name }
 
+// onDirectory runs f, which uses the directory, for at most fileTimeout. A mount that hangs keeps a
+// goroutine, but neither the rounds nor the node's shutdown.
+func (k *Checker) onDirectory(ctx context.Context, f func() error) error {
+	select {
+	case k.looking <- struct{}{}:
+	default:
+		return errHangs
+	}
+	done := make(chan error, 1)
+	go func() {
+		defer func() { <-k.looking }()
+		done <- f()
+	}()
+	late := time.NewTimer(fileTimeout)
+	defer late.Stop()
+	select {
+	case err := <-done:
+		return err
+	case <-late.C:
+		return errHangs
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // write creates an empty file, which needs no free block.
-func (k *Checker) write(p probe) error {
+func (k *Checker) write(ctx context.Context, p probe) error {
 	if p.Remote {
 		return nil
 	}
-	if err := k.root.MkdirAll(probeDir, 0o755); err != nil {
-		return err
-	}
-	return k.root.WriteFile(p.path(), nil, 0o644)
+	return k.onDirectory(ctx, func() error {
+		if err := k.root.MkdirAll(probeDir, 0o755); err != nil {
+			return err
+		}
+		return k.root.WriteFile(p.path(), nil, 0o644)
+	})
 }
 
-func (k *Checker) remove(p probe) {
+// remove also runs while the node shuts down, so that no probe stays behind.
+func (k *Checker) remove(ctx context.Context, p probe) {
 	if p.Remote {
 		return
 	}
-	if err := k.root.Remove(p.path()); err != nil {
+	if err := k.onDirectory(context.WithoutCancel(ctx), func() error { return k.root.Remove(p.path()) }); err != nil {
 		k.cluster.Logger().Warn("cannot remove a probe from the directory of the buckets", "error", err)
 	}
 }
 
-func (k *Checker) serveProbe(_ context.Context, p probe) (probeResponse, error) {
+// serveProbe fails if this node cannot read its directory, so that it counts as a node that is down.
+func (k *Checker) serveProbe(ctx context.Context, p probe) (probeResponse, error) {
 	if !probeName.MatchString(p.Name) {
 		return probeResponse{}, stream.Errorf(stream.CodeValidation, "%.100q is not the name of a probe", p.Name)
 	}
 	if !k.takesPart() {
 		return probeResponse{Abstains: true}, nil
 	}
-	select {
-	case k.looking <- struct{}{}:
-		defer func() { <-k.looking }()
-	default:
-		return probeResponse{}, stream.Errorf(stream.CodeUnavailable, "the directory of the buckets is not responding")
-	}
-	problem := k.look(p)
+	found := make(chan string, 1)
+	err := k.onDirectory(ctx, func() error {
+		problem, err := k.look(p)
+		found <- problem
+		return err
+	})
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.lastRound = time.Now(); problem == "" {
+	if ctx.Err() == nil {
+		k.lastRound, k.unusable = time.Now(), err
+	}
+	if err != nil {
+		return probeResponse{}, stream.Errorf(stream.CodeUnavailable, "cannot read the directory of the buckets: %w", err)
+	}
+	problem := <-found
+	if problem == "" {
 		k.seen[p.Writer] = p.Name
 	}
 	return probeResponse{Problem: problem}, nil
 }
 
 // look returns why this node does not find a probe, or "".
-func (k *Checker) look(p probe) string {
+func (k *Checker) look(p probe) (problem string, _ error) {
 	switch {
 	case p.Remote && k.place.Remote:
-		return ""
+		return "", nil
 	case p.Remote:
-		return "uses a directory and node " + p.Writer + " an object store"
+		return "uses a directory and node " + p.Writer + " an object store", nil
 	case k.place.Remote:
-		return "uses an object store and node " + p.Writer + " a directory"
+		return "uses an object store and node " + p.Writer + " a directory", nil
 	case k.replaced():
-		return "must be restarted, because " + k.place.Dir + " was mounted, moved or replaced after its start"
+		return "must be restarted, because " + k.place.Dir + " was mounted, moved or replaced after its start", nil
 	}
-	switch _, err := k.root.Stat(p.path()); {
-	case errors.Is(err, fs.ErrNotExist):
-		return "does not see in " + k.place.Dir + " the files that node " + p.Writer + " writes"
-	case err != nil:
-		return "cannot read " + k.place.Dir + ": " + err.Error()
+	_, err := k.root.Stat(p.path())
+	if errors.Is(err, fs.ErrNotExist) {
+		return "does not see in " + k.place.Dir + " the files that node " + p.Writer + " writes", nil
 	}
-	return ""
+	return "", err
 }
 
 // replaced reports whether the path no longer leads to the directory that the node has opened. Delivery

@@ -3,6 +3,7 @@ package bucketcheck
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -79,7 +80,7 @@ func (k *Checker) members() (ids []string) {
 	return ids
 }
 
-// round reaches a verdict if some node has a problem, or a majority has none. Nodes that are down
+// round reaches a verdict if some node has a problem, or a majority of the metadata's voters has none. Nodes that are down
 // change nothing.
 func (k *Checker) round(ctx context.Context) {
 	members := k.members()
@@ -88,7 +89,12 @@ func (k *Checker) round(ctx context.Context) {
 		k.apply(verdict{probe: p, Nodes: members})
 		return
 	}
-	if err := k.write(p); err != nil {
+	if err := k.write(ctx, p); err != nil {
+		if errors.Is(err, errHangs) {
+			k.mu.Lock()
+			k.unusable = err
+			k.mu.Unlock()
+		}
 		// If no node can write, none can scatter objects, and users must be able to read and delete them.
 		if !k.isDecided() && k.sinceLastRound() >= unwritableWait {
 			k.cluster.Logger().Warn("cannot write to the directory of the buckets to check that it is shared; assuming that it is", "error", err)
@@ -97,8 +103,9 @@ func (k *Checker) round(ctx context.Context) {
 		return
 	}
 	responses, errs := askAll(ctx, k.cluster, members, probeCall, p)
-	k.remove(p)
-	v, ok := judge(p, members, responses, errs)
+	k.remove(ctx, p)
+	_, voters := k.cluster.LinkMembers()
+	v, ok := judge(p, members, voters, responses, errs)
 	if !ok {
 		return
 	}
@@ -112,7 +119,7 @@ func (k *Checker) round(ctx context.Context) {
 	askAll(ctx, k.cluster, others, verdictCall, v) // a node that misses it gets the next one
 }
 
-func judge(p probe, members []string, responses []probeResponse, errs []error) (v verdict, ok bool) {
+func judge(p probe, members, voters []string, responses []probeResponse, errs []error) (v verdict, ok bool) {
 	agreeing, differing := []string{}, []string{p.Writer}
 	var problems []string
 	responded := 0
@@ -126,10 +133,12 @@ func judge(p probe, members []string, responses []probeResponse, errs []error) (
 		case !responses[i].Abstains:
 			agreeing = append(agreeing, node)
 		}
-		responded++
+		if slices.Contains(voters, node) {
+			responded++
+		}
 	}
 	if len(problems) == 0 {
-		return verdict{probe: p, Nodes: agreeing}, 2*responded > len(members)
+		return verdict{probe: p, Nodes: agreeing}, 2*responded > len(voters)
 	}
 	if more := len(problems) - maxNamedNodes; more > 0 {
 		problems = append(problems[:maxNamedNodes], fmt.Sprintf("%d more nodes differ", more))

@@ -21,7 +21,7 @@ func TestJudge(t *testing.T) {
 		"a node has no buckets":     {second: probeResponse{Abstains: true}, errs: []error{nil, nil, down}, decided: true},
 		"one node outvotes the two": {second: probeResponse{Problem: "differs"}, errs: []error{nil, nil, nil}, decided: true, problem: "node b differs"},
 	} {
-		v, decided := judge(probe{Writer: "a"}, []string{"a", "b", "c"}, []probeResponse{{}, c.second, {}}, c.errs)
+		v, decided := judge(probe{Writer: "a"}, []string{"a", "b", "c", "d"}, []string{"a", "b", "c"}, []probeResponse{{}, c.second, {}, {}}, append(c.errs, down))
 		if decided != c.decided || v.Problem != c.problem {
 			t.Errorf("%s: got %+v, %v", name, v, decided)
 		}
