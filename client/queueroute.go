@@ -48,6 +48,22 @@ func (q *queueRoutes) find(queue string) *endpoint {
 	return nil
 }
 
+// doubt has the connections to the queues' nodes probed, except that of an idle lane which is probed
+// already. A worker receives through any node, so nothing else uses them until it must extend a lease.
+func (q *queueRoutes) doubt(probed *lane) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, route := range q.routes {
+		if node := q.nodes[route.node]; node != nil {
+			for _, l := range node.lanes {
+				if l != probed {
+					l.watchdog.doubted.Store(true)
+				}
+			}
+		}
+	}
+}
+
 func (q *queueRoutes) learn(queue, node string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -110,6 +110,9 @@ func (w *watchdog) watch(ctx context.Context, conn *watchedConn) {
 		}
 		if !probing && (doubted || quiet >= probeAfter) {
 			probing = true
+			if !doubted {
+				w.lane.client.routing.queues.doubt(w.lane)
+			}
 			go w.probe(ctx, conn)
 		}
 	}

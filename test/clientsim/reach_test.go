@@ -90,10 +90,10 @@ func TestClientsThatReachOnlySomeNodes(t *testing.T) {
 		for i, fault := range faults[:testenv.Size(3, len(faults))] {
 			r := &reachRun{reach: fault, cluster: c, admin: admin, name: fmt.Sprint("s", i), host: c.fabric.AddHost(), seen: map[string]time.Time{}}
 			r.programs = map[string]func(context.Context, *client.Client, func()) error{
-				"read": r.read, "subscription": r.subscribe, "follower": r.follow, "consumer": r.consume,
+				"read": r.read, "subscription": r.subscribe, "follower": r.follow, "consumer": r.consume, "worker": r.work,
 			}
-			if !fault.idle { // an idle worker that loses two nodes at once sometimes exceeds rerouteTime
-				r.programs["put"], r.programs["producer"], r.programs["worker"] = r.put, r.produce, r.work
+			if !fault.idle {
+				r.programs["put"], r.programs["producer"] = r.put, r.produce
 			}
 			r.clients = map[string]*client.Client{}
 			for name := range r.programs {
