@@ -21,7 +21,9 @@ import (
 func withCap(t *testing.T, c caps.Cap, test func(*testing.T, *testnode.Node, *Service, *metadata.Stream)) {
 	synctest.Test(t, func(t *testing.T) {
 		var svc *Service
-		n := testnode.Start(t, testnode.Config{}, func(n *testnode.Node) { svc = New(n.Groups, n.Control, unread.New(n.Groups, n.Control, shardview.New(n.Groups, n.Keys))) })
+		n := testnode.Start(t, testnode.Config{}, func(n *testnode.Node) {
+			svc = New(n.Groups, n.Control, unread.New(n.Groups, n.Control, shardview.New(n.Groups, n.Keys)))
+		})
 		s := n.Create("capped", 1)
 		if _, err := svc.SetStream(t.Context(), s.Name, func(old *caps.Cap) { *old = c }); err != nil {
 			t.Fatal(err)

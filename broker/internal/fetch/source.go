@@ -11,11 +11,17 @@ func (svc *Service) ReadPeer(ctx context.Context, token string) string {
 	if svc.cluster.Standalone() {
 		return ""
 	}
-	r, from, err := svc.openIterator(ctx, token)
+	// The read itself reports a bad token, and confirms that a shard is missing.
+	it, err := svc.meta.Keyring().OpenIterator(Unquote(token), svc.cluster.NowMs())
 	if err != nil {
-		return "" // nothing will be read
+		return ""
 	}
-	return svc.peerFor(ctx, r.Shard.GroupAt(from))
+	if s, ok := svc.meta.StreamByID(it.Stream); ok {
+		if shard, ok := s.Shard(it.Shard); ok {
+			return svc.peerFor(ctx, shard.GroupAt(it.Position))
+		}
+	}
+	return ""
 }
 
 // ReadPeer is broker.Broker.ReadPeer for the subscription's next read.

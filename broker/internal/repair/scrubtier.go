@@ -40,6 +40,7 @@ func ScrubTier(ctx context.Context, s *Service, rate int64) {
 	if period <= 0 || rate <= 0 || s.cfg.Tier == nil {
 		return
 	}
+	failures := 0 // in a row, of one object
 	for retry.Sleep(ctx, min(startDelay, period/10)) {
 		at, now := s.ledger.TierProgress(), s.cluster.NowMs()
 		if !at.Running {
@@ -48,13 +49,17 @@ func ScrubTier(ctx context.Context, s *Service, rate int64) {
 			}
 			at = ledger.TierProgress{BegunMs: now, Running: true}
 		}
-		if err := s.scrubTier(ctx, at, rate); err != nil && ctx.Err() == nil {
+		if err := s.scrubTier(ctx, at, rate, &failures); err != nil && ctx.Err() == nil {
 			s.log.Warn("the scrubber cannot read a tiered object; will retry", "error", err)
 		}
 	}
 }
 
-func (s *Service) scrubTier(ctx context.Context, at ledger.TierProgress, rate int64) error {
+// maxObjectFailures is how often the scrubber tries an object that the store does not serve at all, such as one
+// whose key a policy denies. It then leaves that object to the next pass, so that the later ones are checked.
+const maxObjectFailures = 10
+
+func (s *Service) scrubTier(ctx context.Context, at ledger.TierProgress, rate int64, failures *int) error {
 	for _, g := range s.cfg.Groups.All() {
 		if g.ID < at.Group {
 			continue
@@ -69,8 +74,8 @@ func (s *Service) scrubTier(ctx context.Context, at ledger.TierProgress, rate in
 			}
 			due := time.Now().Add(downloadTime(o, rate))
 			err := s.scrubObject(ctx, g.ID, o)
-			if err == nil || ctx.Err() == nil && s.answers(ctx, g.ID, o) {
-				at.Key = next
+			if *failures++; err == nil || ctx.Err() == nil && (*failures >= maxObjectFailures || s.answers(ctx, g.ID, o)) {
+				at.Key, *failures = next, 0
 				s.ledger.SetTierProgress(at)
 			}
 			return errors.Join(err, retry.Wait(ctx, time.Until(due)))

@@ -236,7 +236,7 @@ func (svc *Service) BeforeCrowdedTrim(g *shardgroup.Group) {
 		}
 	}
 	ctx := svc.cluster.Context()
-	readers, listErr := svc.List(ctx)
+	readers, listErr := svc.list(ctx, urgentTimeout, false)
 	if err := errors.Join(listErr, svc.beforeRemoval(ctx, g, buffers, readers, beforeMs, cause{Crowded: true})); err != nil && ctx.Err() == nil {
 		svc.cluster.Logger().Warn("cannot check whether the direct puts that a nearly full disk removes have been delivered", "error", err)
 	}

@@ -53,9 +53,12 @@ func (svc *Service) AddReaders(list func(context.Context) ([]caps.Reader, error)
 }
 
 // List returns the readers that it finds within a second, and an error if some may be missing.
-func (svc *Service) List(ctx context.Context) (Readers, error) { return svc.list(ctx, urgentTimeout) }
+func (svc *Service) List(ctx context.Context) (Readers, error) {
+	return svc.list(ctx, urgentTimeout, true)
+}
 
-func (svc *Service) list(ctx context.Context, timeout time.Duration) (all Readers, _ error) {
+// list always returns the consumer groups. Asking the services too is costly, since it reads every lease table.
+func (svc *Service) list(ctx context.Context, timeout time.Duration, askServices bool) (all Readers, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var groups map[shardlog.ConsumerGroup]Group
@@ -63,7 +66,10 @@ func (svc *Service) list(ctx context.Context, timeout time.Duration) (all Reader
 	var listing sync.WaitGroup
 	listing.Go(func() { groups, groupsErr = svc.listGroups(ctx) })
 
-	listed, err := svc.listServices(ctx)
+	var listed []caps.Reader
+	if askServices {
+		listed, err = svc.listServices(ctx)
+	}
 	listing.Wait()
 
 	for _, r := range listed {

@@ -140,6 +140,9 @@ func (svc *Service) Run(ctx context.Context) {
 			checked = time.Now()
 		}
 		err := svc.round(ctx, periodic, leases)
+		if err != nil {
+			svc.checkAgain(leases)
+		}
 		if periodic && time.Since(listed) >= listInterval {
 			listed = time.Now()
 			_, listErr := svc.listServices(ctx)
@@ -154,6 +157,16 @@ func (svc *Service) Run(ctx context.Context) {
 			svc.cluster.Logger().Warn("cannot check every reader for records that have expired unread; will retry", "error", err)
 		}
 	}
+}
+
+// checkAgain keeps leases for the next round. Leases move during outages, when checks fail too, and their
+// members soon replace the positions that show a loss. Checking a lease twice reports nothing twice.
+func (svc *Service) checkAgain(leases []lease) {
+	oldestMs := svc.cluster.NowMs() - lookAheadMs
+	leases = slices.DeleteFunc(leases, func(l lease) bool { return l.AtMs < oldestMs })
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.leases = append(svc.leases, leases[:min(len(leases), maxLeases-len(svc.leases))]...)
 }
 
 // round has the leaders of the data groups check some leases and, if periodic is set, all readers.
@@ -187,7 +200,7 @@ func (svc *Service) round(ctx context.Context, periodic bool, leases []lease) er
 	if len(calls) == 0 {
 		return nil
 	}
-	readers, listErr := svc.list(ctx, stepTimeout)
+	readers, listErr := svc.list(ctx, stepTimeout, periodic)
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	return errors.Join(listErr, inParallel(slices.Collect(maps.Values(calls)), func(c *checkCall) error {
