@@ -246,7 +246,11 @@ func (p *pusher[S]) read(ctx context.Context, have uint64) (pushed, error) {
 		most = max(most, flow.TurnBytes, p.service.pushes.shareUpTo(2*pushBytes))
 	}
 	// This comes first, so that the subscriptions of a hung leader do not take all turns either.
-	forwarding, err := p.service.pushes.free.Forward(ctx, memory.PeerOf(ctx, p.sub), int64(min(have, uint64(most))))
+	peer := memory.PeerOf(ctx, p.sub)
+	if replays && peer != "" {
+		peer += " for replays" // they wait for turns while they hold their part, which no follower may queue behind
+	}
+	forwarding, err := p.service.pushes.free.Forward(ctx, peer, int64(min(have, uint64(most))))
 	if err != nil {
 		return pushed{}, context.Cause(ctx)
 	}
