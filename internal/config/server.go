@@ -66,7 +66,7 @@ func (d *Server) Settings() *Settings {
 		Parse: Int(&d.GroupsPerNode, 0, 32),
 	})
 	s.Add(Setting{
-		Name: "allow-different", Usage: "comma-separated `FLAGS`, without dashes, in which this node differs from the others on purpose, e.g. services; they raise no alarm",
+		Name: "allow-different", Usage: "comma-separated `NAMES` of flags, without dashes, in which this node differs from the others on purpose, e.g. services; they raise no alarm",
 		Parse: func(text string) error {
 			d.AllowDifferent = splitList(text)
 			return compared.CheckExempt(d.AllowDifferent)

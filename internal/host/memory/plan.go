@@ -41,7 +41,7 @@ func NewPlan(heap, deliveryBytes int64) *Plan {
 	deliveryBytes = scale(deliveryBytes, min(heap, Plenty))
 	p := &Plan{heap: heap, pool: heap}
 	for use, r := range rules {
-		s := &Share{plan: p, use: Use(use), name: r.name, kind: r.kind, min: scale(r.min*mib, heap-garbage), max: r.bound(scale(r.max*mib, heap))}
+		s := &Share{plan: p, remote: &remote{}, use: Use(use), name: r.name, kind: r.kind, min: scale(r.min*mib, heap-garbage), max: r.bound(scale(r.max*mib, heap))}
 		switch use := Use(use); {
 		case use == Delivery:
 			s.max = deliveryBytes / 4 * 3

@@ -23,6 +23,11 @@ type Share struct {
 	refusals  refusals
 	queue     list.List // of *waiter
 
+	*remote // a pointer, because released API exposes Share as comparable
+}
+
+// remote is what a share's calls hold while they wait for other nodes.
+type remote struct {
 	peers     map[string]*peerPart // see Forwarding
 	forwarded int64                // the bytes of all of them
 	routes    map[routeKey]*route  // see BeginWait
@@ -36,7 +41,7 @@ type waiter struct {
 
 // NewShare returns a share of a fixed size that belongs to no node's plan.
 func NewShare(bytes int64) *Share {
-	s := &Share{min: bytes, max: bytes}
+	s := &Share{min: bytes, max: bytes, remote: &remote{}}
 	s.plan = &Plan{heap: bytes, shares: []*Share{s}}
 	return s
 }

@@ -99,6 +99,15 @@ func (w *watcher) probe(ctx context.Context, r *route) error {
 	return nil
 }
 
+// probeTwice repeats a failed probe. One failure proves little: connecting takes several round trips, and
+// this process may have been paused while the response was waiting.
+func (w *watcher) probeTwice(ctx context.Context, r *route) error {
+	if w.probe(ctx, r) == nil {
+		return nil
+	}
+	return w.probe(ctx, r)
+}
+
 func (w *watcher) exchange(ctx context.Context, r *route, ours probeMessage) (theirs probeMessage, err error) {
 	var response wrapperspb.BytesValue
 	if err := r.Invoke(ctx, probeMethod, ours.encode(), &response, grpc.WaitForReady(true)); err != nil {

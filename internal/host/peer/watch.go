@@ -167,9 +167,10 @@ func (w *watcher) check(ctx context.Context, l *link, members []string) {
 	var broken bool
 	var relayed *route
 	w.locked(func() { broken, relayed = !l.brokenAt.IsZero(), l.relayed })
-	// One failure proves little: this process may have been paused while the response was waiting.
-	if err = w.probe(ctx, direct); err != nil && !broken {
+	if broken {
 		err = w.probe(ctx, direct)
+	} else {
+		err = w.probeTwice(ctx, direct)
 	}
 	if ctx.Err() != nil {
 		return
@@ -179,7 +180,7 @@ func (w *watcher) check(ctx context.Context, l *link, members []string) {
 	} else {
 		w.noteBroken(l, cause(err))
 		w.report(members)
-		if relayed == nil || w.probe(ctx, relayed) != nil && w.probe(ctx, relayed) != nil {
+		if relayed == nil || w.probeTwice(ctx, relayed) != nil {
 			w.useRelay(ctx, l, w.findRelay(ctx, l, direct.addr, members))
 		}
 	}
@@ -246,7 +247,7 @@ func (w *watcher) tryRelay(ctx context.Context, relay, node, addr string) *route
 	if err != nil {
 		return nil
 	}
-	if w.probe(ctx, r) != nil && w.probe(ctx, r) != nil { // connecting takes several round trips
+	if w.probeTwice(ctx, r) != nil {
 		w.closeRoute(r)
 		return nil
 	}

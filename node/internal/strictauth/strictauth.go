@@ -208,6 +208,9 @@ func (e *Enforcer) JoinWithout(ctx context.Context, node string, join func() err
 		if err == nil && required {
 			return ErrRequired
 		}
+		if err != nil && e.cluster.MetadataLeader() == "" {
+			return stream.Wrap(stream.CodeUnavailable, err, "the metadata group has no leader right now: a majority of its nodes must be running")
+		}
 		return err
 	}
 	t := e.cluster.Topology()
