@@ -156,6 +156,10 @@ func TestPutInFlightIsNotRepeatedThroughTheRelay(t *testing.T) {
 		shards, _ := w.servers[0].Broker().Route(context.Background(), streamName)
 		leader := w.leaders()[shards[0].Group]
 		caller := (leader + 1) % 3
+		// A put that finds no open stream to the leader is never sent, and rightly succeeds through the relay.
+		if err := w.ledger.put(context.Background(), w.servers[caller], shards[0]); err != nil {
+			return err
+		}
 		w.apply(broken(testnet.Silent, [2]int{leader, caller}))
 		if err := w.ledger.put(context.Background(), w.servers[caller], shards[0]); stream.CodeOf(err) != stream.CodeUnknownOutcome {
 			return fmt.Errorf("the put returned %w", err)
