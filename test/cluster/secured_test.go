@@ -117,7 +117,10 @@ func (s *secured) trustNodes() {
 
 // kinesis returns a client with connections of its own, which never retries.
 func (s *secured) kinesis(address string) *kinesis.Client {
-	transport := s.transport.Clone()
+	return s.kinesisOver(s.transport.Clone(), address)
+}
+
+func (s *secured) kinesisOver(transport *http.Transport, address string) *kinesis.Client {
 	s.t.Cleanup(transport.CloseIdleConnections)
 	return kinesis.New(kinesis.Options{
 		Region: "us-east-1", BaseEndpoint: new("https://" + address), Retryer: aws.NopRetryer{},

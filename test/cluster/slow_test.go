@@ -4,7 +4,10 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -80,12 +83,12 @@ func TestSaturationIsNotSlowness(t *testing.T) {
 func TestCallsBesideAHungNode(t *testing.T) {
 	const window = 2500 * time.Millisecond
 	s := foundSecured(t, nil)
-	wide, k := s.createStream("wide", 60), s.kinesis(addr(1, awsPort))
+	wide, k := s.createStream("wide", 60), s.connectedKinesis(addr(1, awsPort), 500)
 	var calm, beside []time.Duration
 	for range size(t, "RUNNEL_FREEZES", 2) {
 		s.awaitHealth()
 		healthy := s.shardsNotLedBy("wide", 3)
-		s.timeCalls(k, wide, healthy, time.Second) // opens the connections
+		s.timeCalls(k, wide, healthy, time.Second) // warms up the nodes
 		calm = append(calm, s.timeCalls(k, wide, healthy, window)...)
 		beside = append(beside, s.timeCalls(k, wide, healthy, window, s.nodes[3].Freeze)...)
 		s.nodes[3].Thaw()
@@ -96,6 +99,32 @@ func TestCallsBesideAHungNode(t *testing.T) {
 	}
 	t.Logf("MEASURED the p99 of calls to healthy shards: %v of %d in a healthy cluster, %v of %d beside a hung node",
 		p99(calm).Round(100*time.Microsecond), len(calm), p99(beside).Round(100*time.Microsecond), len(beside))
+}
+
+// connectedKinesis returns a client that has already opened count connections. Each call that waits for the
+// hung node occupies one. A client that replaced them would add 120 TLS handshakes a second, and the test
+// would measure those, because the client shares its cores with the nodes.
+func (s *secured) connectedKinesis(address string, count int) *kinesis.Client {
+	transport := s.transport.Clone()
+	transport.MaxIdleConnsPerHost = count
+	var responses []*http.Response
+	for range count { // a connection stays in use until its response is read
+		request, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, "https://"+address, nil)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		response, err := transport.RoundTrip(request) //nolint:bodyclose // closed below
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		responses = append(responses, response)
+	}
+	for _, response := range responses {
+		if _, err := io.Copy(io.Discard, response.Body); errors.Join(err, response.Body.Close()) != nil {
+			s.t.Fatalf("read a response: %v", err)
+		}
+	}
+	return s.kinesisOver(transport, address)
 }
 
 func (s *secured) shardsNotLedBy(name string, node int) map[string]bool {
