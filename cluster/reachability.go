@@ -15,21 +15,23 @@ import (
 
 const (
 	linkCheckInterval = 250 * time.Millisecond
-	// unreadyAfter is how long another node must have served more before this one turns unready. The
-	// reports of a change take a second to spread.
+	// unreadyAfter is how long another node must serve more groups than this node before this node reports
+	// that it is not ready. It must exceed the second that link reports take to reach all nodes.
 	unreadyAfter = 2 * time.Second
 )
 
-// reachability is what this node concludes from the table of links.
+// reachability holds the link table and the readiness error that this node derives from it.
 type reachability struct {
 	table   links.Table
 	unready atomic.Pointer[error]
 }
 
-// Links returns the table of who can call whom. The owner of the peer connections keeps it current.
+// Links returns the table that records which nodes can call each other. The owner of the peer connections
+// must keep the table up to date.
 func (c *Cluster) Links() *links.Table { return &c.reach.table }
 
-// LinkMembers returns the nodes that have not been removed, in order, and the metadata group's voters.
+// LinkMembers returns the sorted IDs of the nodes that have not been removed, and the IDs of the metadata
+// group's voters.
 func (c *Cluster) LinkMembers() (ids, voters []string) {
 	for _, n := range c.meta.Topology().Nodes {
 		if n.State != metadata.NodeRemoved {
@@ -49,7 +51,7 @@ func voterIDs(members []raftlog.Member) (ids []string) {
 	return ids
 }
 
-// everyLinkCheck calls f regularly until ctx ends.
+// everyLinkCheck calls f every linkCheckInterval until ctx is done.
 func everyLinkCheck(ctx context.Context, f func()) {
 	ticker := time.NewTicker(linkCheckInterval)
 	defer ticker.Stop()
@@ -63,7 +65,9 @@ func everyLinkCheck(ctx context.Context, f func()) {
 	}
 }
 
-// compareService makes this node unready while a broken link lets another node serve strictly more groups.
+// compareService publishes the groups that this node cannot serve, until ctx is done. It marks this node as
+// not ready while a broken link lets another node serve a strict superset of this node's groups, so that
+// load balancers prefer the other node.
 func (c *Cluster) compareService(ctx context.Context) {
 	var since time.Time
 	everyLinkCheck(ctx, func() {
@@ -73,24 +77,24 @@ func (c *Cluster) compareService(ctx context.Context) {
 		}
 		c.Links().Update(func(r *links.Report) { r.Unserved = unserved })
 		view := c.Links().View()
-		switch better := view.ServesMore(c.NodeID()); {
-		case better == "":
+		switch betterNode := view.ServesMore(c.NodeID()); {
+		case betterNode == "":
 			since = time.Time{}
 			c.reach.unready.Store(nil)
 		case since.IsZero():
 			since = time.Now()
 		case time.Since(since) >= unreadyAfter:
-			err := fmt.Errorf("%s, so node %s serves groups that this node cannot", view.MissingRoutes(c.NodeID()), better)
+			err := fmt.Errorf("%s, so node %s serves groups that this node cannot", view.MissingRoutes(c.NodeID()), betterNode)
 			c.reach.unready.Store(&err)
 		}
 	})
 }
 
-// unservedGroups returns the groups whose leader this node does not know or cannot call, in order.
+// unservedGroups returns the sorted IDs of the groups whose leader this node does not know or cannot call.
 func (c *Cluster) unservedGroups(ctx context.Context, view *links.View) []uint32 {
 	reaches := func(node string) bool { return node != "" && view.Reaches(c.NodeID(), node) }
 	serves := make([]bool, c.meta.Founded()+1)
-	var asking sync.WaitGroup
+	var lookups sync.WaitGroup
 	for i := range serves {
 		group := uint32(i)
 		replicas := c.meta.Topology().Replicas(group)
@@ -98,12 +102,12 @@ func (c *Cluster) unservedGroups(ctx context.Context, view *links.View) []uint32
 		case reaches(leader):
 			serves[i] = true
 		case group == raftlog.MetadataGroup || c.isMember(group) || !slices.ContainsFunc(replicas, reaches):
-		default: // nothing tells this node of a new leader
+		default: // non-members are not notified of leader changes, so query the replicas
 			c.ForgetLeader(group, leader)
-			asking.Go(func() { serves[i] = reaches(c.Leader(ctx, group)) })
+			lookups.Go(func() { serves[i] = reaches(c.Leader(ctx, group)) })
 		}
 	}
-	asking.Wait()
+	lookups.Wait()
 	var unserved []uint32
 	for group, served := range serves {
 		if !served {
@@ -113,7 +117,7 @@ func (c *Cluster) unservedGroups(ctx context.Context, view *links.View) []uint32
 	return unserved
 }
 
-// withMissingRoutes adds the missing routes to an error that they may explain.
+// withMissingRoutes appends any missing routes to or from this node to err, because they may be its cause.
 func (c *Cluster) withMissingRoutes(err error) error {
 	if routes := c.Links().View().MissingRoutes(c.NodeID()); routes != "" {
 		return fmt.Errorf("%w; %s", err, routes)

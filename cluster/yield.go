@@ -12,32 +12,35 @@ import (
 	"github.com/runnel-io/runnel/raftlog"
 )
 
-// A leader yields its group to a voter that links.Group finds better. It decides that itself, because the
-// controller cannot give orders to a node that nobody can call.
+// A leader yields (transfers leadership of) its group when links.Group ranks another voter higher, because
+// that voter is better connected or faster. The leader makes this decision itself, because the controller
+// cannot send a request to a node that is unreachable.
 //
-// Invariant: leadership does not cycle while the ranks stand. A leader yields only to a strictly better
-// node, and the controller hands leadership only to nodes than which none is better.
+// Invariant: leadership does not cycle while the ranks are unchanged. A leader yields only to a strictly
+// better node, and the controller transfers leadership only to nodes of the best rank.
 
 const (
-	// yieldAfter is how long a better voter must have existed. After a fault or a repair, the nodes'
-	// reports change at different times, and the ranks are misleading in between.
+	// yieldAfter is how long a better voter must exist before the leader yields. After a link fails or
+	// recovers, nodes update their reports at different times, and the ranks are unreliable until all have.
 	yieldAfter = 4 * time.Second
-	// yieldUrgentlyAfter replaces it while some node cannot call the leader, and so fails calls.
+	// yieldUrgentlyAfter replaces yieldAfter while some node cannot call the leader, because that node's
+	// requests fail until leadership moves.
 	yieldUrgentlyAfter = 2 * time.Second
-	// maxYieldDelay bounds the delay, which doubles whenever a group comes back although this node is still
-	// avoided. An older release's controller knows no ranks, and would return the group every few seconds.
+	// maxYieldDelay caps the backoff, which doubles after each non-urgent transfer of a group. A controller
+	// that runs an older release ignores ranks, and would move leadership back to this node every few seconds.
 	maxYieldDelay = 10 * time.Minute
-	// maxSuccessorLag is how many entries a successor may lack. Writes wait while it catches up.
+	// maxSuccessorLag is the number of log entries by which a transfer target may trail the leader. Writes
+	// are blocked while the target catches up.
 	maxSuccessorLag = 128
 )
 
-// yieldState is the history of one group since the links were last healthy.
+// yieldState holds the transfer timing of one group. It is discarded when the links are healthy again.
 type yieldState struct {
-	since time.Time     // from when a better voter has existed; zero if none does
-	delay time.Duration // if longer than yieldAfter
+	betterSince time.Time     // when a better voter was first seen; zero if there is none
+	backoff     time.Duration // replaces yieldAfter if it is longer
 }
 
-// yieldLeadership hands groups to better nodes until ctx ends.
+// yieldLeadership periodically transfers the groups that this node leads to better voters, until ctx is done.
 func (c *Cluster) yieldLeadership(ctx context.Context) {
 	states := map[uint32]*yieldState{}
 	everyLinkCheck(ctx, func() {
@@ -65,7 +68,7 @@ func (c *Cluster) yieldLeadership(ctx context.Context) {
 			if s.due(len(better) > 0, urgent) {
 				transfers.Go(func() {
 					if c.yield(ctx, g, group, better) && !urgent {
-						s.since, s.delay = time.Time{}, min(2*max(s.delay, yieldAfter), maxYieldDelay)
+						s.betterSince, s.backoff = time.Time{}, min(2*max(s.backoff, yieldAfter), maxYieldDelay)
 					}
 				})
 			}
@@ -74,40 +77,43 @@ func (c *Cluster) yieldLeadership(ctx context.Context) {
 	})
 }
 
-// due reports whether it is time to yield.
+// due records whether a better voter exists, and reports whether one has existed for long enough that the
+// leader should yield.
 func (s *yieldState) due(betterExists, urgent bool) bool {
 	switch {
 	case !betterExists:
-		s.since = time.Time{}
+		s.betterSince = time.Time{}
 		return false
-	case s.since.IsZero():
-		s.since = time.Now()
+	case s.betterSince.IsZero():
+		s.betterSince = time.Now()
 	}
 	if urgent {
-		return time.Since(s.since) >= yieldUrgentlyAfter
+		return time.Since(s.betterSince) >= yieldUrgentlyAfter
 	}
-	return time.Since(s.since) >= max(s.delay, yieldAfter)
+	return time.Since(s.betterSince) >= max(s.backoff, yieldAfter)
 }
 
-// transferAway hands a group to another voter. Raft chooses the one with the most entries, even if that
-// one cannot call the others, so the best-connected voter is tried first if they differ.
+// transferAway transfers leadership of g to another voter. By default Raft chooses the voter with the longest
+// log, even if that voter cannot call the others. So if any other voter ranks below the best node,
+// transferAway tries the best-ranked voter first, and falls back to Raft's choice.
 func (c *Cluster) transferAway(ctx context.Context, g transferable) error {
 	view, voters := c.Links().View(), voterIDs(g.Members())
 	avoided := func(node string) bool { return node != c.NodeID() && view.Avoided(node) }
-	if found := view.Group(voters).Successors(c.NodeID()); len(found) > 0 && slices.ContainsFunc(voters, avoided) && g.Transfer(ctx, found[0]) == nil {
+	if targets := view.Group(voters).Successors(c.NodeID()); len(targets) > 0 && slices.ContainsFunc(voters, avoided) && g.Transfer(ctx, targets[0]) == nil {
 		return nil
 	}
 	return g.Transfer(ctx, "")
 }
 
-// yield transfers a group to the first candidate that can take it at once, and reports whether it did.
+// yield transfers leadership of g to the first candidate that can take over immediately, and reports whether
+// it succeeded. candidates must be non-empty and sorted best first; yield may reorder it.
 func (c *Cluster) yield(ctx context.Context, g *raftlog.Group, group links.Group, candidates []string) bool {
-	// Groups begin with different ones among the best, so that one node does not get them all.
-	best := 1
-	for best < len(candidates) && group.Compare(candidates[best], candidates[0]) == 0 {
-		best++
+	// Break ties between the best candidates by group ID, so that one node does not receive every group.
+	tied := 1
+	for tied < len(candidates) && group.Compare(candidates[tied], candidates[0]) == 0 {
+		tied++
 	}
-	first := int(g.ID()) % best
+	first := int(g.ID()) % tied
 	candidates[0], candidates[first] = candidates[first], candidates[0]
 	for _, node := range candidates {
 		if !c.canTakeOver(ctx, g, node) {
@@ -125,7 +131,8 @@ func (c *Cluster) yield(ctx context.Context, g *raftlog.Group, group links.Group
 	return false
 }
 
-// canTakeOver reports whether a voter is caught up, and whether the controller would let it keep the group.
+// canTakeOver reports whether node is a suitable transfer target for g. Its replica must be healthy and caught
+// up, and the node must be active and assigned to g, or the controller would move leadership away again.
 func (c *Cluster) canTakeOver(ctx context.Context, g *raftlog.Group, node string) bool {
 	t := c.meta.Topology()
 	member, _ := t.Node(node)
@@ -134,7 +141,7 @@ func (c *Cluster) canTakeOver(ctx context.Context, g *raftlog.Group, node string
 	}
 	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
 	defer cancel()
-	last := g.Status().Last // before the call, so that a slow link does not look like lag
+	last := g.Status().Last // read before the call, so that link latency is not mistaken for replication lag
 	status, err := AtNode(ctx, c, node, callStatus, Empty{})
 	replica, open := status.Group(g.ID())
 	return err == nil && open && !status.Full && replica.Quarantined == "" && replica.Last+maxSuccessorLag >= last
