@@ -48,15 +48,16 @@ func (q *queueRoutes) find(queue string) *endpoint {
 	return nil
 }
 
-// doubt has the connections to the queues' nodes probed, except that of an idle lane which is probed
-// already. A worker receives through any node, so nothing else uses them until it must extend a lease.
-func (q *queueRoutes) doubt(probed *lane) {
+// doubt asks the watchdogs to probe the connections to every node that serves a known queue, except the
+// lane that the caller is already probing. A worker receives through any node, so these connections can be
+// idle, and a failure would otherwise go unnoticed until the worker must extend a lease.
+func (q *queueRoutes) doubt(except *lane) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, route := range q.routes {
 		if node := q.nodes[route.node]; node != nil {
 			for _, l := range node.lanes {
-				if l != probed {
+				if l != except {
 					l.watchdog.doubted.Store(true)
 				}
 			}

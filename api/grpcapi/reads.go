@@ -44,28 +44,29 @@ type peerFinder interface {
 }
 
 // borrowRead waits for memory for the response to a read. A reader near the tail does not queue behind
-// replays, and no reader queues behind those that wait for another peer. The caller must end the
-// Forwarding when the read returns.
+// replays, and reads forwarded to one peer do not queue behind reads forwarded to another. The caller must
+// call Done on the returned Forwarding when the read returns.
 func (s *recordService[S]) borrowRead(ctx context.Context, token string) (*loan, memory.Forwarding, error) {
-	nobody, peer := func(error) {}, ""
+	noCancel := func(error) {} // a unary read has no subscription for eviction to cancel
+	peer := ""
 	if b, ok := s.broker.(peerFinder); ok {
 		peer = b.ReadPeer(ctx, token)
 	}
 	if forwarding, ok := s.pushes.free.TryForward(peer, stream.MaxReadBytes); ok {
-		if l := s.pushes.ask(stream.MaxReadBytes, nobody); l != nil {
+		if l := s.pushes.ask(stream.MaxReadBytes, noCancel); l != nil {
 			return l, forwarding, nil
 		}
 		forwarding.Done()
 	}
-	from, least := s.pushes, s.broker.LeastRead(token)
-	if b, ok := s.broker.(tailFinder); ok && from.full(peer, least) && b.NearTail(ctx, token) {
-		from = s.tailReads
+	pool, minBytes := s.pushes, s.broker.LeastRead(token)
+	if b, ok := s.broker.(tailFinder); ok && pool.wouldBlock(peer, minBytes) && b.NearTail(ctx, token) {
+		pool = s.tailReads
 	}
-	forwarding, err := from.free.Forward(ctx, peer, int64(least))
+	forwarding, err := pool.free.Forward(ctx, peer, int64(minBytes))
 	if err != nil {
 		return nil, memory.Forwarding{}, context.Cause(ctx)
 	}
-	l, err := from.borrow(ctx, least, nobody)
+	l, err := pool.borrow(ctx, minBytes, noCancel)
 	if err != nil {
 		forwarding.Done()
 		return nil, memory.Forwarding{}, err
@@ -73,8 +74,8 @@ func (s *recordService[S]) borrowRead(ctx context.Context, token string) (*loan,
 	return l, forwarding, nil
 }
 
-// full reports whether a read from peer would have to wait for that many bytes.
-func (m *pushMemory) full(peer string, bytes int) bool {
+// wouldBlock reports whether a read from peer would have to wait to reserve the given number of bytes.
+func (m *pushMemory) wouldBlock(peer string, bytes int) bool {
 	n := min(int64(bytes), m.most)
 	if m.free.ForwardWaits(peer, n) || !m.free.TryAcquire(n) {
 		return true

@@ -32,21 +32,21 @@ type peerFinder interface {
 	ReadPeer(ctx context.Context, token string) string
 }
 
-// reservation is the memory for one response.
+// reservation is the memory reserved for one response, and the pool to which it must be returned.
 type reservation struct {
 	pool       *answers
 	bytes      int
-	forwarding memory.Forwarding // must be ended when the read returns
+	forwarding memory.Forwarding // the caller must call Done when the read returns
 }
 
 // reserveAnswer waits for memory for a GetRecords response. A reader near the tail does not queue behind
-// replays, and no reader queues behind those that wait for another peer.
+// replays, and reads forwarded to one peer do not queue behind reads forwarded to another.
 func (s service) reserveAnswer(ctx context.Context, token string) (reservation, error) {
 	peer := ""
 	if b, ok := s.broker.(peerFinder); ok {
 		peer = b.ReadPeer(ctx, token)
 	}
-	if r, ok := s.answers.whole(peer); ok {
+	if r, ok := s.answers.tryReserveMax(peer); ok {
 		return r, nil
 	}
 	record := s.broker.LeastRead(token)
@@ -66,8 +66,8 @@ func (a *answers) full(peer string, record int) bool {
 	return false
 }
 
-// whole reserves memory for the largest answer if that needs no wait.
-func (a *answers) whole(peer string) (r reservation, ok bool) {
+// tryReserveMax reserves memory for a response of the maximum size, if it can do so without waiting.
+func (a *answers) tryReserveMax(peer string) (r reservation, ok bool) {
 	forwarding, ok := a.free.TryForward(peer, stream.MaxReadBytes)
 	if !ok || !a.free.TryAcquire(stream.MaxReadBytes) {
 		forwarding.Done()
@@ -76,10 +76,10 @@ func (a *answers) whole(peer string) (r reservation, ok bool) {
 	return reservation{a, stream.MaxReadBytes, forwarding}, true
 }
 
-// least waits for memory for the least answer, which has one record at least. record is how large one
-// may be.
-func (a *answers) least(ctx context.Context, peer string, record int, patience time.Duration) (reservation, error) {
-	bytes := max(leastAnswer, record)
+// least reserves memory for a response of the minimum size, with patience as the timeout. A response must
+// be able to hold one record, so the reservation is at least maxRecordBytes.
+func (a *answers) least(ctx context.Context, peer string, maxRecordBytes int, patience time.Duration) (reservation, error) {
+	bytes := max(leastAnswer, maxRecordBytes)
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	forwarding, err := a.free.Forward(ctx, peer, int64(bytes))

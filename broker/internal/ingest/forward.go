@@ -10,7 +10,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// forwardError returns the error of a forwarded send, or else that of its first record.
+// forwardError returns the error of a forwarded call. If the call itself succeeded, it returns the error of
+// the first record, if any.
 func (g *groupSend) forwardError() error {
 	if g.err != nil || len(g.answers) == 0 {
 		return g.err
@@ -18,10 +19,11 @@ func (g *groupSend) forwardError() error {
 	return g.answers[0].Err
 }
 
-// pause waits before the records in p.again are sent again, and reports whether to send them.
+// pause waits before the records in p.again are retried, and reports whether to retry them. The delay counts
+// as waiting for an election, so pause returns false at once if too many calls already wait for that group.
 func (p *put) pause(ctx context.Context, retry cluster.Retry) bool {
-	at := slices.IndexFunc(p.batches, func(b shardBatch) bool { return slices.Contains(b.which, p.again[0]) })
-	wait, err := memory.BeginWait(ctx, p.batches[at].groupID, "")
+	i := slices.IndexFunc(p.batches, func(b shardBatch) bool { return slices.Contains(b.which, p.again[0]) })
+	wait, err := memory.BeginWait(ctx, p.batches[i].groupID, "")
 	if err != nil {
 		return false
 	}
@@ -29,7 +31,8 @@ func (p *put) pause(ctx context.Context, retry cluster.Retry) bool {
 	return retry.WaitIf(p.mayAwaitElection)
 }
 
-// noLeader returns the error of a put whose group has no known leader. Missing routes are the likely cause.
+// noLeader returns the error for a put whose group has no known leader. If routes to or from this node are
+// missing, the error lists them, because they are the likely cause.
 func (p *put) noLeader() error {
 	routes := p.svc.cluster.Links().View().MissingRoutes(p.svc.cluster.NodeID())
 	if routes == "" || p.local {
@@ -38,12 +41,12 @@ func (p *put) noLeader() error {
 	return stream.Errorf(stream.CodeUnavailable, "%s; %s", cluster.ErrNoLeader.Message, routes)
 }
 
-// explainForward names the leader and the cause in the error of a put that failed on its way there.
-// Callers see only an error's Message, and the client that forwards puts keeps the cause out of that.
+// explainForward adds the leader's node ID and the underlying cause to the error of a put that could not be
+// forwarded. API callers see only an error's Message, and the forwarding client omits the cause from it.
 func explainForward(node string, err error) error {
 	outer, ok := errors.AsType[*stream.Error](err)
 	if !ok || outer.Err == nil || outer.Code != stream.CodeUnavailable && outer.Code != stream.CodeUnknownOutcome {
-		return err // the leader's own answer has no cause attached
+		return err // not a forwarding failure: errors returned by the leader wrap no cause
 	}
 	message := "forwarding to the leader, node " + node + ", failed: " + outer.Message
 	if cause, ok := errors.AsType[*stream.Error](outer.Err); ok {

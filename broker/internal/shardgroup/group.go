@@ -107,7 +107,7 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 	g.Trimmer = coalesce.NewTrimmer(coalesce.TrimConfig{
 		Coalescer: g.Coalescer, Machine: g.Machine, Every: svc.cfg.TrimEvery, Logger: log,
 		AfterClockJump: svc.cfg.TrimAfterClockJump, Trusted: svc.cfg.ClockTrusted,
-		Crowded: func() bool { return svc.crowded(g) }, Followed: g.Raft.Followed,
+		Crowded: func() bool { return svc.checkDiskPressure(g) }, Followed: g.Raft.Followed,
 		Believed: believed, Doubted: func(ms int64) error { return svc.storeTrustedTime(r.ID, ms) },
 	})
 	g.Offloader = svc.newOffloader(g)
@@ -117,13 +117,15 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 	return g.Coalescer.Close, nil
 }
 
-// crowded tells g's trimmer, before each of its passes, whether to remove undelivered direct puts early.
-func (svc *Service) crowded(g *Group) bool {
-	crowded := svc.cluster.Store().Crowded()
-	if crowded && svc.BeforeCrowdedTrim != nil {
+// checkDiskPressure reports whether the disk is nearly full, in which case g's trimmer removes undelivered
+// direct puts before their retention ends. The trimmer calls it before each pass. It runs BeforeCrowdedTrim
+// before it returns true, so that the loss can be reported while the records still exist.
+func (svc *Service) checkDiskPressure(g *Group) bool {
+	nearlyFull := svc.cluster.Store().Crowded()
+	if nearlyFull && svc.BeforeCrowdedTrim != nil {
 		svc.BeforeCrowdedTrim(g)
 	}
-	return crowded
+	return nearlyFull
 }
 
 // MayExpire reports whether the trimmer trusts this leader's clock. A clock that is wrong by a year
