@@ -48,10 +48,10 @@ func (q *queueRoutes) find(queue string) *endpoint {
 	return nil
 }
 
-// doubt asks the watchdogs to probe the connections to every node that serves a known queue, except the
+// requestProbes asks the watchdogs to probe the connections to every node that serves a known queue, except the
 // lane that the caller is already probing. A worker receives through any node, so these connections can be
 // idle, and a failure would otherwise go unnoticed until the worker must extend a lease.
-func (q *queueRoutes) doubt(except *lane) {
+func (q *queueRoutes) requestProbes(except *lane) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, route := range q.routes {

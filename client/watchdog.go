@@ -111,7 +111,7 @@ func (w *watchdog) watch(ctx context.Context, conn *watchedConn) {
 		if !probing && (doubted || quiet >= probeAfter) {
 			probing = true
 			if !doubted {
-				w.lane.client.routing.queues.doubt(w.lane)
+				w.lane.client.routing.queues.requestProbes(w.lane)
 			}
 			go w.probe(ctx, conn)
 		}

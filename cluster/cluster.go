@@ -175,7 +175,7 @@ func (c *Cluster) Open(ctx context.Context) error {
 		c.Go(func() { c.hostingLoop(c.ctx) })
 		c.Go(func() { c.announce(c.ctx) })
 		c.Go(func() { refreshLoop(c.ctx, c.ReadBarrier) })
-		c.Go(func() { c.compareService(c.ctx) })
+		c.Go(func() { c.updateReadiness(c.ctx) })
 		c.Go(func() { c.yieldLeadership(c.ctx) })
 	}
 	return nil

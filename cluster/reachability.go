@@ -65,10 +65,10 @@ func everyLinkCheck(ctx context.Context, f func()) {
 	}
 }
 
-// compareService publishes the groups that this node cannot serve, until ctx is done. It marks this node as
+// updateReadiness publishes the groups that this node cannot serve, until ctx is done. It marks this node as
 // not ready while a broken link lets another node serve a strict superset of this node's groups, so that
 // load balancers prefer the other node.
-func (c *Cluster) compareService(ctx context.Context) {
+func (c *Cluster) updateReadiness(ctx context.Context) {
 	var since time.Time
 	everyLinkCheck(ctx, func() {
 		var unserved []uint32
