@@ -62,7 +62,10 @@ const (
 	maxAppendBytes = 1 << 20
 )
 
-var errStuck = errors.New("not sending: the log's disk is unresponsive")
+var (
+	errStuck   = errors.New("not sending: the log's disk is unresponsive")
+	errDeposed = errors.New("not sending: this node no longer leads")
+)
 
 func (g guarded) maySend() error {
 	if g.stuck() > stuckSilent && !planted.On(planted.StuckLeader) {
@@ -101,6 +104,11 @@ func (g guarded) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *ra
 		args.LeaderCommitIndex = g.synced(args.LeaderCommitIndex)
 	}
 	last, heartbeat := args.PrevLogEntry+uint64(len(args.Entries)), args.PrevLogEntry == 0 && len(args.Entries) == 0
+	// The library stops a follower's heartbeats only when the append or snapshot in flight has returned. If the
+	// responses are lost, a leader that has stepped down would prevent an election until that call times out.
+	if heartbeat && g.leads != nil && !g.leads(args.Term) && !planted.On(planted.DeposedLeader) {
+		return errDeposed
+	}
 	if !heartbeat && len(args.Entries) == 0 && args.LeaderCommitIndex == last && !g.peers.awaitsAnswers(string(id)) {
 		g.pacer.Hold(string(id), last, g.inbox.stop)
 	}

@@ -110,6 +110,21 @@ func TestFirewalledLeaderGivesWay(t *testing.T) {
 	})
 }
 
+// The leader's heartbeats still arrive, and its appends wait for responses that are lost.
+func TestLeaderThatReceivesNothingIsReplaced(t *testing.T) {
+	scenario(t, func(w *world, _, _, _ int) error {
+		shards, _ := w.servers[0].Broker().Route(context.Background(), streamName)
+		deaf := w.leaders()[shards[0].Group]
+		p := broken(testnet.Silent, [2]int{(deaf + 1) % 3, deaf}, [2]int{(deaf + 2) % 3, deaf})
+		w.apply(p)
+		time.Sleep(singleFaultTime)
+		if leader, ok := w.leaders()[shards[0].Group]; !ok || leader == deaf {
+			return fmt.Errorf("node %d receives nothing, and the leaders are %v", deaf, w.leaders())
+		}
+		return w.mustServe(p)
+	})
+}
+
 // The firewall refuses connections, which must not be taken for leaders that have exited.
 func TestNodeThatCannotDialIsUnreadyAndNeverLeads(t *testing.T) {
 	scenario(t, func(w *world, leader, a, b int) error {

@@ -60,6 +60,7 @@ const (
 	RelayRepeats     Bug = "relay-repeats"      // a put whose connection was cut for a relay is sent again
 	UnreachableLeads Bug = "unreachable-leads"  // leadership stays with a node that others cannot call
 	SlowLeads        Bug = "slow-leads"         // leadership stays with a node that is much slower than its peers
+	DeposedLeader    Bug = "deposed-leader"     // a leader that has stepped down keeps sending heartbeats
 	FullDiskAppends  Bug = "full-disk-appends"  // a follower writes through its reserve
 	RolledBackVotes  Bug = "rolled-back-votes"  // a replica that lacks acknowledged entries keeps voting
 	RolledBackErased Bug = "rolled-back-erased" // repair erases a replica with committed entries that the others lost to a rollback
