@@ -35,6 +35,9 @@ func (s *Store) serveStep(ctx context.Context, req mover.Step) (slots.Mark, erro
 	if err != nil {
 		return slots.Mark{}, err
 	}
+	if leads, _ := r.group.Raft.Leadership(); !leads { // a full follower must not answer for the leader's disk
+		return slots.Mark{}, cluster.ErrNoLeader
+	}
 	c := slotCommand{req.Command}
 	if err := c.Check(); err != nil {
 		return slots.Mark{}, invalid("%v", err)

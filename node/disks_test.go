@@ -210,6 +210,20 @@ func TestFullFollowerKeepsItsReplicasWhenSpaceReturns(t *testing.T) {
 	})
 }
 
+// A node without a replica remembers a group's leader until a put is rejected as unavailable.
+func TestFullFollowerSendsCallersToTheLeader(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startSizedTrio(t)
+		c.leave(c.reserve/3, 2)
+		time.Sleep(10 * time.Second)
+		results, err := c.nodes[2].Broker().Local().Put(testTime(t), "big", []broker.PutRecord{{PartitionKey: "k"}})
+		if err != nil || stream.CodeOf(results[0].Err) != stream.CodeUnavailable {
+			t.Errorf("a put that was forwarded to a full follower returned %v, %v", results, err)
+		}
+	})
+}
+
 // Without a quorum that has space, puts are rejected at once and a deletion still frees records.
 func TestDeletionCommitsOnFullDisks(t *testing.T) {
 	t.Parallel()

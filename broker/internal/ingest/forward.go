@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/stream"
@@ -53,4 +54,13 @@ func explainForward(node string, err error) error {
 		message += ": " + cause.Message
 	}
 	return stream.Wrap(outer.Code, outer.Err, message)
+}
+
+// asLeader returns err, which rejects a put for lack of space, only if this node leads the group. A follower's
+// space says nothing about the leader's, and a caller looks for the leader again only after CodeUnavailable.
+func (svc *Service) asLeader(group *shardgroup.Group, err error) error {
+	if leads, _ := group.Raft.Leadership(); leads || svc.cluster.Standalone() {
+		return err
+	}
+	return cluster.ErrNoLeader
 }

@@ -134,7 +134,7 @@ func (p *put) store(ctx context.Context, g *groupSend, s *metadata.Stream) {
 	if g.group != nil { // only the leader counts records against a cap
 		admission, err := p.svc.cfg.Caps.Admit(ctx, s, g.encodedBytes)
 		if err != nil && !g.alreadyStored(p.once) {
-			g.err = err
+			g.err = p.svc.asLeader(g.group, err)
 			return
 		}
 		defer admission.Done()
@@ -174,6 +174,9 @@ func (g *groupSend) store(ctx context.Context, svc *Service, name string, once *
 			return
 		}
 		g.results, g.err = g.group.Coalescer.Append(ctx, g.batches)
+		if g.err != nil && stream.CodeOf(g.err) == stream.CodeDiskFull {
+			g.err = svc.asLeader(g.group, g.err)
+		}
 		return
 	}
 	ctx, cancel := svc.cluster.WhileLeader(ctx, g.id, g.node)
