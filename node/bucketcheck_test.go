@@ -104,3 +104,35 @@ func TestUnsharedBucketsAreHeldBack(t *testing.T) {
 		}
 	})
 }
+
+func TestBucketsThatNoNodeCanWriteRaiseAnAlarm(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		// Permissions would not stop a test that runs as root.
+		dir := t.TempDir()
+		obstacle := dir + "/.unfinished"
+		if err := os.WriteFile(obstacle, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c := startTrio(t, func(_ int, cfg *Config) { cfg.Delivery.Place.Dir = dir })
+		time.Sleep(35 * time.Second)
+		alarms := c.alarmsOf(health.BucketsUnshared)
+		for _, n := range c.nodes {
+			want := "node " + n.ID() + " cannot write to the --delivery-to directory " + dir + ": mkdirat .unfinished: "
+			if got := alarms["--delivery-to of node "+n.ID()]; !strings.HasPrefix(got, want) {
+				t.Errorf("the alarm is %q, want %q", got, want)
+			}
+			if err := n.delivery.AwaitSharedBuckets(t.Context()); err != nil {
+				t.Errorf("the objects cannot be read: %v", err)
+			}
+		}
+
+		if err := os.Remove(obstacle); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(20 * time.Second)
+		if alarms := c.alarmsOf(health.BucketsUnshared); len(alarms) > 0 {
+			t.Errorf("once the directory is writable, the alarms are %q", alarms)
+		}
+	})
+}

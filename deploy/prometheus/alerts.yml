@@ -243,7 +243,7 @@ groups:
         expr: max by (kind) (runnel_health_conditions{kind="buckets_unshared"}) > 0
         labels: {severity: warning}
         annotations:
-          summary: "The nodes do not share the directory of --delivery-to, so delivery waits and queries fail. Run 'runnel cluster status'."
+          summary: "The nodes do not share the directory of --delivery-to, or a node cannot read or write it. Run 'runnel cluster status'."
 
       - alert: RunnelPeerLink
         expr: runnel_peer_link_broken > 0

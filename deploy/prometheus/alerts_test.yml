@@ -328,7 +328,7 @@ tests:
         eval_time: 65m
         exp_alerts:
           - exp_labels: {severity: warning, kind: buckets_unshared}
-            exp_annotations: {summary: "The nodes do not share the directory of --delivery-to, so delivery waits and queries fail. Run 'runnel cluster status'."}
+            exp_annotations: {summary: "The nodes do not share the directory of --delivery-to, or a node cannot read or write it. Run 'runnel cluster status'."}
       - alertname: RunnelPeerLink
         eval_time: 65m
         exp_alerts:

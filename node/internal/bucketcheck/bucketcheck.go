@@ -50,6 +50,8 @@ type Checker struct {
 	// unusable is why this node's last access to the directory failed. It says nothing about the other
 	// nodes, which keep using their buckets.
 	unusable error
+	// unwritable is why this node could not write its last probe. Finding another node's does not clear it.
+	unwritable error
 }
 
 // Open returns a checker, which must be registered before it is used.
@@ -123,19 +125,22 @@ func (k *Checker) Unshared() bool {
 func (k *Checker) conditions() []health.Condition {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.problem.Problem == "" && k.unusable != nil {
-		return []health.Condition{{
-			Kind: health.BucketsUnshared, Subject: "--delivery-to of node " + k.cluster.NodeID(), Remedy: "repair the mount, and restart the node",
-			Message: "node " + k.cluster.NodeID() + " cannot use --delivery-to: " + k.unusable.Error(),
-		}}
-	}
-	if k.problem.Problem == "" {
+	node := "node " + k.cluster.NodeID()
+	c := health.Condition{Kind: health.BucketsUnshared, Subject: "--delivery-to of " + node}
+	switch {
+	case k.problem.Problem != "":
+		c.Subject, c.Remedy = "--delivery-to", remedy
+		c.Message = "the nodes do not share --delivery-to, so delivery waits, and queries and S3 calls fail: " + k.problem.Problem
+	case k.unusable != nil:
+		c.Message = node + " cannot use --delivery-to: " + k.unusable.Error()
+		c.Remedy = "repair the mount, and restart the node"
+	case k.unwritable != nil:
+		c.Message = node + " cannot write to the --delivery-to directory " + k.place.Dir + ": " + k.unwritable.Error()
+		c.Remedy = "make the directory writable; if you mount it again, restart the node"
+	default:
 		return nil
 	}
-	return []health.Condition{{
-		Kind: health.BucketsUnshared, Subject: "--delivery-to", Remedy: remedy,
-		Message: "the nodes do not share --delivery-to, so delivery waits, and queries and S3 calls fail: " + k.problem.Problem,
-	}}
+	return []health.Condition{c}
 }
 
 // receive applies another node's verdict. A good one counts only if this process has found that probe.

@@ -2,6 +2,7 @@ package bucketcheck
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"io/fs"
 	"os"
@@ -47,6 +48,10 @@ var (
 	verdictCall = cluster.Call[verdict, cluster.Empty]{Name: "buckets.verdict", Idempotent: true}
 )
 
+func (k *Checker) newProbe() probe {
+	return probe{Writer: k.cluster.NodeID(), Name: "probe-" + rand.Text(), Remote: k.place.Remote}
+}
+
 func (p probe) path() string { return probeDir + "/" + p.Name }
 
 // onDirectory runs f, which uses the directory, for at most fileTimeout. A mount that hangs keeps a
@@ -74,17 +79,34 @@ func (k *Checker) onDirectory(ctx context.Context, f func() error) error {
 	}
 }
 
-// write creates an empty file, which needs no free block.
+// write creates an empty file, which needs no free block. Its result raises or clears this node's alarm.
 func (k *Checker) write(ctx context.Context, p probe) error {
 	if p.Remote {
 		return nil
 	}
-	return k.onDirectory(ctx, func() error {
+	err := k.onDirectory(ctx, func() error {
 		if err := k.root.MkdirAll(probeDir, 0o755); err != nil {
 			return err
 		}
 		return k.root.WriteFile(p.path(), nil, 0o644)
 	})
+	if ctx.Err() == nil {
+		k.mu.Lock()
+		k.unwritable = err
+		k.mu.Unlock()
+	}
+	return err
+}
+
+// retryWrite repeats a write that has failed. A node that gets the probes of others runs no rounds, so
+// nothing else would clear its alarm.
+func (k *Checker) retryWrite(ctx context.Context) {
+	k.mu.Lock()
+	failed := k.unwritable != nil
+	k.mu.Unlock()
+	if p := k.newProbe(); failed && k.write(ctx, p) == nil {
+		k.remove(ctx, p)
+	}
 }
 
 // remove also runs while the node shuts down, so that no probe stays behind.

@@ -2,8 +2,6 @@ package bucketcheck
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,6 +47,8 @@ func (k *Checker) Run(ctx context.Context) {
 		if k.untilDue() <= 0 {
 			k.setLastRound()
 			k.round(ctx)
+		} else {
+			k.retryWrite(ctx)
 		}
 	}
 }
@@ -84,17 +84,13 @@ func (k *Checker) members() (ids []string) {
 // change nothing.
 func (k *Checker) round(ctx context.Context) {
 	members := k.members()
-	p := probe{Writer: k.cluster.NodeID(), Name: "probe-" + rand.Text(), Remote: k.place.Remote}
+	p := k.newProbe()
 	if slices.Equal(members, []string{p.Writer}) {
 		k.apply(verdict{probe: p, Nodes: members})
+		k.retryWrite(ctx)
 		return
 	}
 	if err := k.write(ctx, p); err != nil {
-		if errors.Is(err, errHangs) {
-			k.mu.Lock()
-			k.unusable = err
-			k.mu.Unlock()
-		}
 		// If no node can write, none can scatter objects, and users must be able to read and delete them.
 		if !k.isDecided() && k.sinceLastRound() >= unwritableWait {
 			k.cluster.Logger().Warn("cannot write to the directory of the buckets to check that it is shared; assuming that it is", "error", err)
