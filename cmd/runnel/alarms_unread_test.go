@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
+	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/testcluster"
 	"github.com/runnel-io/runnel/storage"
@@ -30,7 +32,7 @@ type agingNode struct {
 	ahead atomic.Int64
 }
 
-func startAgingNode(t *testing.T) *agingNode {
+func startAgingNode(t *testing.T, changes ...func(*node.Config)) *agingNode {
 	n := &agingNode{t: t, world: newOutside(t)}
 	began := time.Now()
 	elapsed := func() time.Duration { return time.Since(began) + time.Duration(n.ahead.Load()) }
@@ -40,6 +42,9 @@ func startAgingNode(t *testing.T) *agingNode {
 		n.disk = &faultfs.Sized{FS: storage.NewCrashableMem(), TotalBytes: 100 << 30}
 		cfg.FS = n.disk
 		n.listen(cfg)
+		for _, change := range changes {
+			change(cfg)
+		}
 	})[0]
 	return n
 }
@@ -171,6 +176,55 @@ func TestRetentionOvertakesReadersOfDisabledServices(t *testing.T) {
 		n.skip(10 * time.Hour)
 		time.Sleep(time.Minute)
 		wantOvertaken(t, "a day after the last loss", "")
+	})
+}
+
+func TestLeasesThatCannotBeCheckedAreReported(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		ring := filepath.Join(t.TempDir(), "ring.json")
+		setenv(t, "RUNNEL_KEYRING", ring)
+		mustRun(t, "keyring create --alias k")
+		keys, err := keyring.Open(ring, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n := startAgingNode(t, func(cfg *node.Config) { cfg.Keys = keys })
+		encryptedTable := func(name, checkpoint string) {
+			n.leaseTable(name, "")
+			n.call("DynamoDB_20120810.UpdateTable", `{"TableName":%q,"SSESpecification":{"Enabled":true,"KMSMasterKeyId":"alias/k"}}`, name)
+			n.call("DynamoDB_20120810.PutItem", `{"TableName":%q,"Item":{"leaseKey":{"S":"shardId-000000000000"},"checkpoint":{"S":%q}}}`, name, checkpoint)
+		}
+		mustRun(t, "stream create s --shards 1", "stream create no-kcl --shards 1")
+		n.put("no-kcl")
+		encryptedTable("behind", n.put("s"))
+		n.leaseTable("latest", "000000000000:s:946684800:", "LATEST")
+		n.skip(24*time.Hour - 4*time.Minute) // the leases are listed once records are about to expire
+		time.Sleep(time.Minute)
+		encryptedTable("done", n.put("s"))
+		time.Sleep(time.Minute)
+		mustRun(t, "keyring disable alias/k")
+		n.skip(time.Hour)
+		time.Sleep(time.Minute)
+		wantOvertaken(t, "before an unchecked record has expired", "")
+
+		// The last checkpoint that could be read shows that one application has finished.
+		n.skip(24 * time.Hour)
+		time.Sleep(time.Minute)
+		const text = "retention has expired records of stream s, and it could not be determined whether KCL application "
+		wantOvertaken(t, "after a day", text, "KCL application behind on s (unchecked)", "KCL application latest on s (unchecked)")
+		for _, cause := range []string{"its lease table cannot be read (KMS key disabled error: table behind", "such as at LATEST"} {
+			if out := fmt.Sprint(clusterNow(t).Findings); !strings.Contains(out, cause) {
+				t.Errorf("the alarms lack %q: %s", cause, out)
+			}
+		}
+
+		// A restart forgets the checkpoints, but not the streams of single-stream tables.
+		n.restartWithout()
+		n.put("s")
+		n.skip(25 * time.Hour)
+		time.Sleep(time.Minute)
+		wantOvertaken(t, "after a restart", text, "KCL application behind on s (unchecked)", "KCL application done on s (unchecked)")
 	})
 }
 

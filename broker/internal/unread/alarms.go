@@ -56,6 +56,8 @@ type loss struct {
 	readerID
 	cause
 	Label string `json:"label,omitzero"` // replaces Reader in messages
+	// Unknown, unless it is empty, says why the reader could not be checked. It may have finished the records.
+	Unknown string `json:"unknown,omitzero"`
 	// The records arrived from FirstMs, which is 0 if it is unknown, to LastMs at the latest.
 	FirstMs int64 `json:"firstMs,omitzero"`
 	LastMs  int64 `json:"lastMs"`
@@ -268,6 +270,11 @@ func (l loss) condition(streamName string) health.Condition {
 		remedy = fmt.Sprintf(`speed up or delete the reader, or raise the cap with "runnel cap %s --size SIZE"`, l.Cap.target())
 	}
 	c.Message = fmt.Sprintf("%s has expired %s before %s had finished them; %s", by, records, reader, arrived)
+	if l.Unknown != "" {
+		c.Subject += " (unchecked)"
+		c.Message = fmt.Sprintf("%s has expired %s, and it could not be determined whether %s had read them: %s; %s", by, records, reader, l.Unknown, arrived)
+		remedy = "check whether the reader has processed these records, and make sure that it can store checkpoints"
+	}
 	c.Remedy = remedy + "; the alarm ends 24 hours after the last loss"
 	return c
 }

@@ -28,8 +28,9 @@ type place struct {
 	shard       *shardlog.ShardState
 	name, label string
 	next        stream.Position
-	sinceMs     int64 // the reader does not want earlier records
-	earlyOnly   bool  // it is not checked against retention
+	sinceMs     int64  // the reader does not want earlier records
+	earlyOnly   bool   // it is not checked against retention
+	unknown     string // why the reader may be further than next
 }
 
 func (p place) key() readerShard { return readerShard{p.name, p.shard.ID} }
@@ -48,7 +49,7 @@ func groupPlace(s *shardlog.ShardState, name string, g Group, next stream.Positi
 // lostBefore returns the loss of the place's unread records that arrived before a time.
 func (p place) lostBefore(beforeMs, firstMs int64) loss {
 	return loss{
-		readerID: readerID{p.shard.ID.Stream, p.name}, Label: p.label,
+		readerID: readerID{p.shard.ID.Stream, p.name}, Label: p.label, Unknown: p.unknown,
 		FirstMs: firstMs, LastMs: min(beforeMs-1, shardstate.Visible(*p.shard).LastArrivalMs),
 	}
 }
@@ -107,9 +108,14 @@ func (svc *Service) placesIn(ctx context.Context, shards []shardlog.ShardState, 
 			}
 		}
 	}
-	for _, r := range of.Readers {
+	for _, r := range slices.Concat(of.Readers, of.Unchecked) {
+		p := place{name: r.Name, sinceMs: r.SinceMs, earlyOnly: r.CreatedMs == 0, unknown: r.Unknown}
+		if r.Unknown != "" { // a possible loss must not replace the alarm of a definite one
+			p.name, p.label = "unchecked "+r.Name, r.Name
+		}
 		for _, s := range byStream[r.Stream] {
-			add(place{shard: s, name: r.Name, next: r.Next[s.ID.Index], sinceMs: r.SinceMs, earlyOnly: r.CreatedMs == 0}.startsAt(r.CreatedMs))
+			p.shard, p.next = s, r.Next[s.ID.Index]
+			add(p.startsAt(r.CreatedMs))
 		}
 	}
 	return places, err

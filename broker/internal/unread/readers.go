@@ -20,6 +20,8 @@ type Readers struct {
 	// Readers keep checkpoints of their own.
 	Readers []caps.Reader `json:"Readers"`
 	Groups  []Group       `json:"Groups,omitzero"`
+	// Unchecked have an unknown position. They are not in Readers, where older nodes would report a definite loss.
+	Unchecked []caps.Reader `json:"Unchecked,omitzero"`
 }
 
 // Group describes a consumer group. Its checkpoints are with its shards.
@@ -38,9 +40,11 @@ func (r Readers) Of(streams []stream.StreamID) Readers {
 	for _, id := range streams {
 		wanted[id] = true
 	}
+	unwanted := func(r caps.Reader) bool { return !wanted[r.Stream] }
 	return Readers{
-		Readers: slices.DeleteFunc(slices.Clone(r.Readers), func(r caps.Reader) bool { return !wanted[r.Stream] }),
-		Groups:  slices.DeleteFunc(slices.Clone(r.Groups), func(g Group) bool { return !wanted[g.Stream] }),
+		Readers:   slices.DeleteFunc(slices.Clone(r.Readers), unwanted),
+		Groups:    slices.DeleteFunc(slices.Clone(r.Groups), func(g Group) bool { return !wanted[g.Stream] }),
+		Unchecked: slices.DeleteFunc(slices.Clone(r.Unchecked), unwanted),
 	}
 }
 
@@ -73,7 +77,9 @@ func (svc *Service) list(ctx context.Context, timeout time.Duration, askServices
 	listing.Wait()
 
 	for _, r := range listed {
-		if r.Group == "" {
+		if r.Unknown != "" {
+			all.Unchecked = append(all.Unchecked, r)
+		} else if r.Group == "" {
 			all.Readers = append(all.Readers, r)
 		} else if g, ok := groups[shardlog.ConsumerGroup{Stream: r.Stream, Name: r.Group}]; ok {
 			g.Label = r.Name

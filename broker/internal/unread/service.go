@@ -208,7 +208,7 @@ func (svc *Service) round(ctx context.Context, periodic bool, leases []lease) er
 		for _, l := range c.Leases {
 			streams = append(streams, l.Shard.Stream)
 		}
-		if c.Of = readers.Of(streams); len(c.Of.Readers)+len(c.Of.Groups) == 0 {
+		if c.Of = readers.Of(streams); len(c.Of.Readers)+len(c.Of.Groups)+len(c.Of.Unchecked) == 0 {
 			return nil
 		}
 		_, err := cluster.AtLeader(ctx, svc.cluster, c.Group, callCheck, *c)

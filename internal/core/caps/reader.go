@@ -15,4 +15,6 @@ type Reader struct {
 	CreatedMs int64 `json:"CreatedMs,omitzero"`
 	// Group, unless it is empty, is the consumer group that has the checkpoints. The Reader then only names it.
 	Group string `json:"Group,omitzero"`
+	// Unknown, unless it is empty, says why the reader's position is not known. It has then come at least as far as Next.
+	Unknown string `json:"Unknown,omitzero"`
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -106,26 +107,45 @@ type Streams struct {
 	HasRecord func(context.Context, stream.ShardID, stream.Sequence) (bool, error)
 }
 
-// LeaseReaders returns the checkpoints of the applications whose streams are known, except for those that
-// cause the error. It does not need Run.
-func (s *Store) LeaseReaders(ctx context.Context, streams Streams) (readers []caps.Reader, _ error) {
+// LeaseReaders returns the checkpoints of the applications whose streams are known. Those that cause the
+// error are marked as unknown, or missing if their streams are unknown too. It does not need Run.
+func (s *Store) LeaseReaders(ctx context.Context, streams Streams) ([]caps.Reader, error) {
 	if !s.cfg.KV.InUse() {
 		return nil, nil
 	}
+	list := &leaseListing{readers: map[string][]caps.Reader{}, failed: map[string]error{}}
+	err := s.listLeases(ctx, streams, list)
+	return s.lastLeases.complete(list), err
+}
+
+func (s *Store) listLeases(ctx context.Context, streams Streams, list *leaseListing) error {
 	realms, err := s.Realms(ctx)
 	if err != nil || len(realms) == 0 {
-		return nil, err
+		list.incomplete = err
+		return err
 	}
 	row, err := s.cfg.KV.Get(ctx, leasePartition, []byte(leaseStreamsKey))
 	if err != nil {
-		return nil, err
+		list.incomplete = err
+		return err
 	}
 	before, found := map[string]stream.StreamID{}, map[string]stream.StreamID{}
 	if json.Unmarshal(row.Value, &before) != nil { // also if there is no row
 		before = nil
 	}
 	for _, realm := range realms {
-		err = errors.Join(err, s.eachLeaseTable(ctx, realm, func(t *Table, of leaseSource, l leases) (err error) {
+		add := func(t *Table, r caps.Reader) {
+			r.Name, r.CreatedMs = "KCL application "+s.cfg.Home.Full(realm, t.Name), t.CreatedMs
+			list.readers[t.ID.String()] = append(list.readers[t.ID.String()], r)
+		}
+		failed := func(t *Table, err error) {
+			list.failed[t.ID.String()] = err
+			// Without positions, any expiry raises the alarm. A timeout or a change of the table does not justify that.
+			if id := before[t.ID.String()]; id != 0 && ctx.Err() == nil && !errors.Is(err, errStale) {
+				add(t, caps.Reader{Stream: id, Unknown: unreadable(err)})
+			}
+		}
+		unlisted := s.eachLeaseTable(ctx, realm, failed, func(t *Table, of leaseSource, l leases) (err error) {
 			var source *metadata.Stream
 			if of != (leaseSource{}) {
 				source = s.namedSource(streams, realm, of, l)
@@ -135,13 +155,19 @@ func (s *Store) LeaseReaders(ctx context.Context, streams Streams) (readers []ca
 				found[t.ID.String()] = id
 			}
 			if source != nil {
-				name := "KCL application " + s.cfg.Home.Full(realm, t.Name)
-				readers = append(readers, caps.Reader{Name: name, Stream: source.ID, Next: l.positions(source), CreatedMs: t.CreatedMs})
+				add(t, caps.Reader{Stream: source.ID, Next: l.positions(source)})
+				if r, ok := l.withoutPosition(source); ok {
+					if r.SinceMs = t.CreatedMs; of != (leaseSource{}) { // the stream may have joined an old table just now
+						r.SinceMs = s.cfg.Now().UnixMilli()
+					}
+					add(t, r)
+				}
 			}
 			return err
-		}))
+		})
+		list.incomplete = errors.Join(list.incomplete, unlisted)
 	}
-	if err != nil { // a table that could not be read keeps its stream
+	if err = errors.Join(list.incomplete, errors.Join(slices.Collect(maps.Values(list.failed))...)); err != nil { // a table that could not be read keeps its stream
 		for table, id := range before {
 			if found[table] == 0 {
 				found[table] = id
@@ -149,34 +175,38 @@ func (s *Store) LeaseReaders(ctx context.Context, streams Streams) (readers []ca
 		}
 	}
 	if maps.Equal(before, found) {
-		return readers, err
+		return err
 	}
 	value, saveErr := json.Marshal(found)
 	if saveErr == nil {
 		_, saveErr = s.cfg.KV.Commit(ctx, leasePartition, kv.Txn{Put: []kv.Put{{Key: []byte(leaseStreamsKey), Value: value}}})
 	}
-	return readers, errors.Join(err, saveErr)
+	return errors.Join(err, saveErr)
 }
 
-// eachLeaseTable calls f with the leases that each table of a realm has for each stream.
-func (s *Store) eachLeaseTable(ctx context.Context, realm stream.Realm, f func(*Table, leaseSource, leases) error) (failed error) {
+// eachLeaseTable calls f with the leases that each table of a realm has for each stream, and failed for
+// a table that it cannot read or for which f fails. It returns an error if it may have missed tables.
+func (s *Store) eachLeaseTable(ctx context.Context, realm stream.Realm, failed func(*Table, error), f func(*Table, leaseSource, leases) error) (unlisted error) {
 	session := s.Session(realm)
 	defer session.Close()
 	err := eachPage(ctx, s.cfg.KV, session.partition, kv.Prefix([]byte{spaceDefinition}), func(rows []kv.Item) error {
 		for _, row := range rows {
 			t, err := decodeTable(row)
+			unlisted = errors.Join(unlisted, err)
 			if err == nil && checkpointAttributes[t.Key.Hash.Name] != "" && t.Key.Hash.Type == "S" && t.Key.Sort.Name == "" {
 				var all map[leaseSource]leases
 				all, err = session.readLeases(ctx, t)
 				for of, l := range all {
 					err = errors.Join(err, f(t, of, l))
 				}
+				if err != nil {
+					failed(t, err)
+				}
 			}
-			failed = errors.Join(failed, err)
 		}
 		return ctx.Err()
 	})
-	return errors.Join(failed, err)
+	return errors.Join(unlisted, err)
 }
 
 var errNoLeaseTable = errors.New("the table has too many items to be a lease table")

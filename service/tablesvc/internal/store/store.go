@@ -56,6 +56,7 @@ type Store struct {
 	definitions recent.Map[tableName, *Table] // may be stale; nil for a deleted table
 	memory      *pools
 	captures    atomic.Pointer[[]CaptureStatus]
+	lastLeases  lastLeases
 }
 
 // Counters count what this node has done since it started.
