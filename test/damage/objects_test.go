@@ -3,6 +3,7 @@ package damage
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -176,5 +177,29 @@ func TestScrubberReadsTieredRecordsAtItsRate(t *testing.T) {
 		c.restart(func() {})
 		time.Sleep(10 * time.Second)
 		wantFound("after a restart", 2) // a pass that began again would still be pausing after the first
+	})
+}
+
+func TestScrubberPassesAnObjectThatTheStoreDoesNotServe(t *testing.T) {
+	m, period := newMounts(t), time.Duration(-1)
+	simulate(t, 1, current, func(cfg *node.Config) {
+		m.evictAfter(5 * time.Second)(cfg)
+		cfg.Broker.ScrubPeriod = period
+	}, func(c *cluster) {
+		for count := range int64(2) {
+			c.put(100)
+			c.awaitTier("an eviction", func(s broker.TierStats) bool { return s.EvictedBytes > (100*count+50)*recordBytes })
+		}
+		objects, err := filepath.Glob(filepath.Join(m.dir, "*/*/*/*"))
+		c.check(err)
+		denied, corrupt := objects[0], objects[len(objects)-1]
+		// A link to itself is neither missing nor corrupt, and unlike permissions it also stops root.
+		c.check(errors.Join(os.Remove(denied), os.Symlink(filepath.Base(denied), denied)))
+		c.flipRecord(corrupt)
+		c.restart(func() { period = 10 * time.Second })
+		time.Sleep(time.Minute)
+		if found := c.nodes[0].broker().Repair().Known(c.t.Context())[0].Findings; len(found) != 1 || !strings.Contains(fmt.Sprint(found), filepath.Base(corrupt)) {
+			c.t.Fatalf("the scrubber has found %+v, want %s", found, corrupt)
+		}
 	})
 }
