@@ -50,7 +50,8 @@ var _ leaderSource = (*raftlog.Group)(nil)
 
 // follow tracks the group's leader until ctx ends.
 func (r *tenureTracker) follow(ctx context.Context, g leaderSource) {
-	current := newTenure(ctx, "")
+	detached := context.WithoutCancel(ctx)
+	current := newTenure(detached, "")
 	for {
 		changed := g.Changed()
 		leader := g.LeaderID()
@@ -68,17 +69,19 @@ func (r *tenureTracker) follow(ctx context.Context, g leaderSource) {
 			late = timer.C
 		default:
 			time.AfterFunc(deposedTimeout, current.end)
-			current = newTenure(ctx, leader)
+			current = newTenure(detached, leader)
 			r.current.Store(current)
 		}
 		select {
 		case <-changed:
 		case <-late:
 			current.end()
-			current = newTenure(ctx, "")
+			current = newTenure(detached, "")
 			r.current.Store(current)
 		case <-ctx.Done():
-			current.end()
+			// The replica is closing, perhaps because it has moved to another node. The leader is likely to be
+			// healthy, and canceling the calls in flight would leave their outcome unknown.
+			time.AfterFunc(leaderlessTimeout, current.end)
 			r.current.Store(nil)
 			return
 		}

@@ -103,3 +103,20 @@ func TestTenureOfAnotherNode(t *testing.T) {
 		}
 	})
 }
+
+func TestForwardedCallsOutliveTheReplica(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r tenureTracker
+		replica, closeReplica := context.WithCancel(t.Context())
+		go r.follow(replica, &fakeGroup{leader: "a", change: make(chan struct{})})
+		synctest.Wait()
+		ctx, cancel := r.while(t.Context(), "a")
+		defer cancel()
+		begun := time.Now()
+		closeReplica()
+		<-ctx.Done()
+		if took := time.Since(begun); took != leaderlessTimeout {
+			t.Errorf("the call was canceled after %v, want %v", took, leaderlessTimeout)
+		}
+	})
+}
