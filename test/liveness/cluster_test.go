@@ -189,11 +189,13 @@ func (s *server) alarms(kind health.Kind) (messages []string) {
 	return messages
 }
 
-// findsLeader reports whether the node would send a call for a group to its leader.
-func (s *server) findsLeader(ctx context.Context, group uint32, leader *server) bool {
+// findsLeader reports whether a node would send a call for a group to its leader, and has a route to it.
+// The leader is looked up at each attempt, because the controller may be balancing the leaders.
+func (c *cluster) findsLeader(ctx context.Context, p pattern, from int, group uint32) bool {
+	s := c.servers[from]
 	err := s.Broker().Cluster().WithLeader(ctx, group, func(_ context.Context, node string) error {
-		if cmp.Or(node, s.ID()) != leader.ID() {
-			return stream.Errorf(stream.CodeUnavailable, "node %s does not lead", node)
+		if leader, ok := c.leaders()[group]; !ok || leader != c.index(cmp.Or(node, s.ID())) || !p.reaches(from, leader) {
+			return stream.Errorf(stream.CodeUnavailable, "node %s does not lead, or cannot be reached", node)
 		}
 		return nil
 	})

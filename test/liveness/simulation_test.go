@@ -182,9 +182,9 @@ func (w *world) checkCalls(p pattern) (served []map[uint32]bool, err error) {
 	served = make([]map[uint32]bool, p.size)
 	for i, s := range w.servers {
 		served[i] = map[uint32]bool{}
-		for group, leader := range leaders {
+		for group := range uint32(len(w.voters)) {
 			calls.Go(func() {
-				if p.reaches(i, leader) && s.findsLeader(ctx, group, w.servers[leader]) {
+				if w.findsLeader(ctx, p, i, group) {
 					mu.Lock()
 					defer mu.Unlock()
 					served[i][group] = true
