@@ -67,15 +67,21 @@ func foundSecured(t *testing.T, dirs map[int]string) *secured {
 	}
 	s.cluster = foundWith(t, dirs, settings)
 
-	env := s.run(1, "key", "create", "--operator", "--output", "env")
-	value := func(name string) string { return regexp.MustCompile(name + `='?([^'\s]+)`).FindStringSubmatch(env)[1] }
-	s.keyID, s.secret = value("AWS_ACCESS_KEY_ID"), value("AWS_SECRET_ACCESS_KEY")
+	s.createKey()
 	s.trustNodes()
 	s.startBalancer()
 	s.startPrometheus()
 	s.shards = s.createStream(streamName, shards)
 	s.awaitHealth()
 	return s
+}
+
+// createKey gets an operator's access key with the client certificate alone.
+func (s *secured) createKey() {
+	s.keyID, s.secret = "", ""
+	env := s.run(1, "key", "create", "--operator", "--output", "env")
+	value := func(name string) string { return regexp.MustCompile(name + `='?([^'\s]+)`).FindStringSubmatch(env)[1] }
+	s.keyID, s.secret = value("AWS_ACCESS_KEY_ID"), value("AWS_SECRET_ACCESS_KEY")
 }
 
 func host(node int) string { return fmt.Sprintf("10.77.%d.2", node) }

@@ -36,6 +36,9 @@ const (
 	realGo   = ".ci/isolated go test -tags grpcnotrace,real -count=1 -p 1 -timeout 40m -v $PACKAGES"
 )
 
+// securedTests matches the tests in test/cluster that call foundSecured.
+const securedTests = "HalfBroken|BackupThroughRelays|SlowLinks|BesideAHungNode|WithoutStrictAuth|UnsharedBuckets|SecuredFullFollower"
+
 // Sets of packages that together cover the module, apart from the suites under test/.
 var (
 	storagePackages = []string{"storage", "raftlog"}
@@ -127,7 +130,13 @@ var parts = []part{
 	},
 	{
 		name: "cluster", about: "three nodes in network namespaces: kills, partitions, failing disks",
-		command: ".ci/unskipped make -o build cluster", packages: []string{"test/cluster"}, server: streamsOnly,
+		command:  `GOFLAGS="$GOFLAGS -skip=` + securedTests + `" .ci/unskipped make -o build cluster`,
+		packages: []string{"test/cluster"}, server: streamsOnly,
+	},
+	{
+		name: "cluster-secured", about: "three secured nodes behind HAProxy and Prometheus: broken links, a hung or full node, differing settings",
+		command:  `GOFLAGS="$GOFLAGS -run=` + securedTests + `" .ci/unskipped make -o build cluster`,
+		packages: []string{"test/cluster"}, server: []string{"delivery", "catalog", "bucket", "query"},
 		files: []string{"deploy/haproxy", "deploy/prometheus"},
 	},
 	{
