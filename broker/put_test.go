@@ -217,6 +217,9 @@ func TestAFullDisk(t *testing.T) {
 	if err := n.SetDocument(testContext(t), "console/signed-out/K", 0, []byte("{}")); err != nil {
 		t.Errorf("signing out with a full disk: %v", err)
 	}
+	if err := n.SetDocument(testContext(t), "cluster/expired-unread", 0, []byte("[]")); err != nil {
+		t.Errorf("storing an alarm with a full disk: %v", err)
+	}
 	wantCode(t, n.ChangeKey(testContext(t), metadata.ChangeKey{ID: "K", Change: metadata.EnableKey}), stream.CodeDiskFull, "the disk is full")
 	if _, err := n.Caps().SetStream(testContext(t), "s", func(c *caps.Cap) { c.Bytes, c.Expire = 1<<20, true }); err != nil {
 		t.Errorf("cannot set a cap: %v", err)

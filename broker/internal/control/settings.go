@@ -52,6 +52,9 @@ func (svc *Service) handleSetting(ctx context.Context, command []byte) (SettingR
 // signedOutDocuments begins the names of the documents in docs/format/sessions.md. Their size is bounded.
 const signedOutDocuments = "console/signed-out/"
 
+// UnreadDocument names the document in which package unread keeps its alarms. Its size is bounded.
+const UnreadDocument = "cluster/expired-unread"
+
 // applySetting admits and proposes an encoded setting on the metadata leader.
 func (svc *Service) applySetting(ctx context.Context, command []byte, admissionOf func(metadata.Setting) (metadata.Admission, error)) (SettingResult, error) {
 	decoded, _, err := metadata.Decode(command)
@@ -70,6 +73,8 @@ func (svc *Service) applySetting(ctx context.Context, command []byte, admissionO
 		admission.WhenDiskFull = true // a cap is a way to free space
 	} else if ok && strings.HasPrefix(d.Name, signedOutDocuments) {
 		admission.WhenDiskFull = true // like disabling a key, signing out cannot wait
+	} else if ok && d.Name == UnreadDocument {
+		admission.WhenDiskFull = true // a full disk is one of the causes that it records
 	}
 	if err := svc.admit(admission); err != nil {
 		return SettingResult{}, err

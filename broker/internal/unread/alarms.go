@@ -8,6 +8,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/core/logstore"
 	"github.com/runnel-io/runnel/internal/host/health"
@@ -17,7 +18,7 @@ import (
 
 const (
 	// document names the metadata document that holds the losses as a JSON array.
-	document = "cluster/expired-unread"
+	document = control.UnreadDocument
 	// maxLosses bounds the document. The oldest losses make room.
 	maxLosses = 200
 	// shownForMs is how long an alarm outlasts the last loss.
