@@ -140,8 +140,8 @@ func (s *Store) listLeases(ctx context.Context, streams Streams, list *leaseList
 		}
 		failed := func(t *Table, err error) {
 			list.failed[t.ID.String()] = err
-			// Without positions, any expiry raises the alarm. A timeout or a change of the table does not justify that.
-			if id := before[t.ID.String()]; id != 0 && ctx.Err() == nil && !errors.Is(err, errStale) {
+			// Without positions, any expiry raises the alarm. A passing fault or a change of the table does not justify that.
+			if id := before[t.ID.String()]; id != 0 && ctx.Err() == nil && !errors.Is(err, errStale) && !stream.CodeOf(err).Retryable() {
 				add(t, caps.Reader{Stream: id, Unknown: unreadable(err)})
 			}
 		}
