@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -133,6 +134,15 @@ func TestBucketsThatNoNodeCanWriteRaiseAnAlarm(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		if alarms := c.alarmsOf(health.BucketsUnshared); len(alarms) > 0 {
 			t.Errorf("once the directory is writable, the alarms are %q", alarms)
+		}
+
+		// Only the first member runs rounds by now.
+		if err := errors.Join(os.RemoveAll(obstacle), os.WriteFile(obstacle, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(25 * time.Second)
+		if alarms := c.alarmsOf(health.BucketsUnshared); len(alarms) != len(c.nodes) {
+			t.Errorf("when the directory is unwritable again, the alarms are %q", alarms)
 		}
 	})
 }

@@ -98,14 +98,21 @@ func (k *Checker) write(ctx context.Context, p probe) error {
 	return err
 }
 
-// retryWrite repeats a write that has failed. A node that gets the probes of others runs no rounds, so
-// nothing else would clear its alarm.
+// checkWritable raises or clears this node's alarm. A node that gets the probes of others runs no rounds,
+// so it would not otherwise notice that its mount has become read-only, or writable again.
+func (k *Checker) checkWritable(ctx context.Context) {
+	if p := k.newProbe(); k.write(ctx, p) == nil {
+		k.remove(ctx, p)
+	}
+}
+
+// retryWrite is checkWritable if the last write has failed.
 func (k *Checker) retryWrite(ctx context.Context) {
 	k.mu.Lock()
 	failed := k.unwritable != nil
 	k.mu.Unlock()
-	if p := k.newProbe(); failed && k.write(ctx, p) == nil {
-		k.remove(ctx, p)
+	if failed {
+		k.checkWritable(ctx)
 	}
 }
 

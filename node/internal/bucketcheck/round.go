@@ -48,7 +48,7 @@ func (k *Checker) Run(ctx context.Context) {
 			k.setLastRound()
 			k.round(ctx)
 		} else {
-			k.retryWrite(ctx)
+			k.checkWritable(ctx)
 		}
 	}
 }
