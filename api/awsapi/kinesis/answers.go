@@ -76,11 +76,11 @@ func (a *answers) tryReserveMax(peer string) (r reservation, ok bool) {
 	return reservation{a, stream.MaxReadBytes, forwarding}, true
 }
 
-// least reserves memory for a response of the minimum size, with patience as the timeout. A response must
+// least reserves memory for a response of the minimum size, and waits at most timeout for it. A response must
 // be able to hold one record, so the reservation is at least maxRecordBytes.
-func (a *answers) least(ctx context.Context, peer string, maxRecordBytes int, patience time.Duration) (reservation, error) {
+func (a *answers) least(ctx context.Context, peer string, maxRecordBytes int, timeout time.Duration) (reservation, error) {
 	bytes := max(leastAnswer, maxRecordBytes)
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	forwarding, err := a.free.Forward(ctx, peer, int64(bytes))
 	if err != nil {
