@@ -130,7 +130,7 @@ func (c *Client) Read(ctx context.Context, iterator string, limit int) (batch *B
 	var resp *runnelv1.ReadRecordsResponse
 	at := c.places.of(iterator)
 	err = c.lookAt(ctx, at, func(ctx context.Context, at runnelv1.RecordServiceClient) (err error) {
-		resp, err = at.ReadRecords(ctx, &runnelv1.ReadRecordsRequest{Iterator: iterator, Limit: count(limit), AcceptCompressed: true})
+		resp, err = at.ReadRecords(ctx, &runnelv1.ReadRecordsRequest{Iterator: iterator, Limit: count(limit), AcceptCompressed: true, AcceptVector: true})
 		return err
 	})
 	if err != nil {

@@ -73,7 +73,7 @@ func (s *subscribing) check() error {
 func (s *Subscription) startMessage() *runnelv1.SubscribeStart {
 	m := &runnelv1.SubscribeStart{
 		Stream: s.name, Shard: s.shard, From: s.from.message(), Credit: uint64(s.opts.credit), MaxStaleMs: uint32(s.opts.maxStale.Milliseconds()),
-		StreamId: uint64(s.opts.streamID), ReportExpired: s.opts.onExpired != nil, AcceptCompressed: true,
+		StreamId: uint64(s.opts.streamID), ReportExpired: s.opts.onExpired != nil, AcceptCompressed: true, AcceptVector: true,
 	}
 	if s.opts.consumer == "" {
 		return m

@@ -51,6 +51,7 @@ func (n *Node) openPeers(context.Context) (err error) {
 	n.raft.Register(s.peer)
 	n.peers.Register(s.peer)
 	nodeapi.Register(s.peer, late{n})
+	nodeapi.RegisterPolls(s.peer, late{n}, s.stopping)
 	grpcapi.RegisterPuts(s.peer, late{n}, grpcapi.Config{Stopping: s.stopping, Trace: n.cfg.Trace.Joining(), Memory: n.memory})
 	s.run(n, "peer", func() error { return s.peer.Serve(n.cfg.Peer) })
 	return nil

@@ -105,6 +105,9 @@ func (p Pack) Dense() bool { return p.dense }
 // Size returns the length of the pack in bytes.
 func (p Pack) Size() int { return len(p.b) }
 
+// Encoded returns the pack's bytes, without copying them.
+func (p Pack) Encoded() []byte { return p.b }
+
 // Shard returns the shard index of block i.
 func (p Pack) Shard(i int) uint32 { return binary.LittleEndian.Uint32(p.table[i*p.rowSize():]) }
 

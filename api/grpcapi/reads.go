@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -33,7 +34,12 @@ type compressedReader interface {
 // which they share with other readers, and which their share of the memory then counts.
 func (s *recordService[S]) readFunc(req *runnelv1.ReadRecordsRequest) func(context.Context, string, int, int) (stream.ReadResult, error) {
 	if b, ok := s.broker.(compressedReader); ok && req.GetAcceptCompressed() && !s.cfg.ForServices {
-		return b.ReadCompressed
+		if !req.GetAcceptVector() {
+			return b.ReadCompressed
+		}
+		return func(ctx context.Context, token string, limit, maxBytes int) (stream.ReadResult, error) {
+			return b.ReadCompressed(compression.AcceptVector(ctx), token, limit, maxBytes)
+		}
 	}
 	return s.broker.ReadUpTo
 }

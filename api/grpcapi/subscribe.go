@@ -13,6 +13,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/host/tracing"
 	"github.com/runnel-io/runnel/internal/lib/lists"
@@ -94,6 +95,9 @@ func (p *pusher[S]) begin(ctx context.Context) error {
 	terms, termsErr := termsOf(p.start)
 	terms.LimitAnonymous = p.service.cfg.LimitSubscriptions
 	terms.AcceptCompressed = p.start.GetAcceptCompressed() && !p.service.cfg.ForServices // see readFunc
+	if p.start.GetAcceptVector() {
+		ctx = compression.AcceptVector(ctx)
+	}
 	if err := cmp.Or(stream.CheckFullName(p.start.GetStream()), checkShard(p.start.GetShard()), placeErr, termsErr); err != nil {
 		return err
 	}

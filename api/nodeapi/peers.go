@@ -67,6 +67,7 @@ func (p *Peers) Peer(node string) broker.Peer {
 		return unreachable{stream.Wrap(stream.CodeInternal, err, "connect to node "+node)}
 	}
 	made := &peer{node: node, conn: conn, calls: nodev1.NewBrokerServiceClient(coded{conn}), puts: puts}
+	made.polls = newPoller(nodev1.NewPollServiceClient(coded{conn}))
 	p.peers[node] = made
 	return made
 }
@@ -75,7 +76,7 @@ func (p *Peers) Peer(node string) broker.Peer {
 func (p *Peers) retire(old *peer) {
 	delete(p.peers, old.node)
 	p.retired[old] = time.AfterFunc(retireAfter, func() {
-		_ = old.puts.Close() // it owns no connection, so it cannot fail
+		_ = old.close() // it owns no connection, so it cannot fail
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		delete(p.retired, old)
@@ -89,11 +90,11 @@ func (p *Peers) Close() error {
 	p.closed = true
 	var errs []error
 	for _, one := range p.peers {
-		errs = append(errs, one.puts.Close())
+		errs = append(errs, one.close())
 	}
 	for old, timer := range p.retired {
 		timer.Stop()
-		errs = append(errs, old.puts.Close())
+		errs = append(errs, old.close())
 	}
 	return errors.Join(errs...)
 }
@@ -115,6 +116,12 @@ type peer struct {
 	conn  grpc.ClientConnInterface
 	calls nodev1.BrokerServiceClient
 	puts  *client.Client
+	polls *poller
+}
+
+func (p *peer) close() error {
+	p.polls.close()
+	return p.puts.Close()
 }
 
 func (p *peer) Call(ctx context.Context, method string, request []byte) ([]byte, error) {
@@ -208,6 +215,11 @@ func record(r *broker.PutRecord) client.Record {
 }
 
 func (p *peer) Read(ctx context.Context, req broker.ReadRequest) (part broker.Part, err error) {
+	if isPoll(&req) {
+		if part, done, err := p.polls.read(ctx, &req); done {
+			return part, err
+		}
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers, err := p.calls.Read(ctx, sealRequest(req))

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/core/compression"
 	nodev1 "github.com/runnel-io/runnel/proto/node/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -41,7 +42,8 @@ func (s *server) Call(ctx context.Context, req *nodev1.CallRequest) (*nodev1.Cal
 const chunkBytes = 1 << 20
 
 func (s *server) Read(m *nodev1.ReadRequest, to grpc.ServerStreamingServer[nodev1.ReadResponse]) error {
-	p, err := s.broker.Read(to.Context(), openRequest(m))
+	// Blocks use the vector codec only once every node can expand it.
+	p, err := s.broker.Read(compression.AcceptVector(to.Context()), openRequest(m))
 	if err != nil {
 		return wire.Status(err)
 	}
@@ -75,8 +77,9 @@ func openRequest(m *nodev1.ReadRequest) broker.ReadRequest {
 	}
 }
 
+func bounded(n int) uint32 { return uint32(max(0, min(n, math.MaxUint32))) }
+
 func sealRequest(r broker.ReadRequest) *nodev1.ReadRequest {
-	bounded := func(n int) uint32 { return uint32(max(0, min(n, math.MaxUint32))) }
 	return &nodev1.ReadRequest{
 		Stream: uint64(r.Shard.Stream), Shard: r.Shard.Index, From: uint64(r.From), MaxRecords: bounded(r.MaxRecords),
 		MaxBytes: bounded(r.MaxBytes), Whole: r.Whole, Charge: r.Charge, Wait: r.Wait, Stale: r.Stale,

@@ -2,6 +2,7 @@ package coalesce
 
 import (
 	"context"
+	"time"
 
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/stream"
@@ -107,6 +108,11 @@ func (c *Coalescer) enqueue(k *call) error {
 	// A call that is larger than the whole budget passes when it is alone.
 	if k.command == nil && c.bytes > 0 && c.bytes+k.bytes > c.cfg.QueueBytes {
 		return errOverloaded
+	}
+	if k.command == nil {
+		c.linger.arrived(time.Now(), k.bytes, len(k.batches), c.bytes > 0)
+	} else {
+		c.linger.hurry(time.Now())
 	}
 	c.bytes += k.bytes
 	c.queue.push(k)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"time"
 
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
@@ -24,6 +25,7 @@ func TestJoinsWhatArrivesMeanwhile(t *testing.T) {
 		}
 		r.release(1)
 		r.stored(first)
+		time.Sleep(maxLinger)
 		synctest.Wait()
 		log := r.log()
 		if len(log) != 1 || log[0].records() != 60 || len(log[0].blocks) != 2 {

@@ -25,19 +25,20 @@ const (
 )
 
 // Config is what a Coalescer needs. Zero numbers stand for the defaults;
-// Clock, Version2, Version5, Writable, Observe and Logger may be nil.
+// Clock, Version2, Version5, Version7, Writable, Observe and Logger may be nil.
 type Config struct {
 	Group   Group
 	Machine *shardlog.Machine
 	Clock   *Clock
 
-	EntryBytes int   // an entry holds at most so much (about, in packs), or one record
+	EntryBytes int   // an entry holds about so much after compression, or one record
 	QueueBytes int64 // records waiting and in flight; beyond it CodeOverloaded
 	InFlight   int   // entries proposed and not yet answered; at most 2
 	Packing    Packing
 	Version2   func() bool // tells whether all replicas know the formats of version 2, packs and whole purges; nil: they do not
 	Version3   func() bool // ignored: dense packs are no longer written
 	Version5   func() bool // like Version2, for the layout with one pack per entry and stream
+	Version7   func() bool // like Version2, for dictionaries and the vector codec
 
 	// Agrees tells whether the clock may be used to lead: whether it is right, as
 	// others see it. nil: it is.
@@ -76,6 +77,7 @@ type Coalescer struct {
 	serving  bool
 	ready    chan struct{} // closed while serving
 	queue    queue
+	linger   linger
 	bytes    int64 // of all calls not yet answered
 	inFlight int
 	controls int    // control commands in flight: appends wait for them
@@ -90,6 +92,7 @@ type Coalescer struct {
 
 	// The proposer's own.
 	term     uint64
+	alarm    *time.Timer // ends the lingering
 	tip      shardlog.Tip
 	filler   filler
 	takers   takers
@@ -141,6 +144,8 @@ func New(cfg Config) *Coalescer {
 		compressor: compressor{backoff: backoff{}},
 		legacy:     &legacy{crowds: map[stream.StreamID]crowd{}},
 	}
+	c.alarm = time.NewTimer(maxLinger)
+	c.alarm.Stop()
 	c.done.Add(2)
 	go c.run(ctx)
 	go c.finishAll()
@@ -318,6 +323,7 @@ func (c *Coalescer) serve(ctx context.Context) {
 		}
 		select {
 		case <-c.kick:
+		case <-c.alarm.C:
 		case <-c.cfg.Group.LeadershipChanges():
 		case <-ctx.Done():
 		}
@@ -371,7 +377,9 @@ func (c *Coalescer) step() bool {
 		c.proposeControl(head)
 		return true
 	case head.command == nil && c.mayAppend():
+		c.alarm.Stop()
 		f := c.fill()
+		c.linger.proposed(time.Now(), c.queue.empty())
 		c.mu.Unlock()
 		if f != nil {
 			c.proposeAppend(f)
@@ -386,13 +394,19 @@ func (c *Coalescer) step() bool {
 const maxControls = 8
 
 func (c *Coalescer) mayAppend() bool {
-	enough := c.cfg.EntryBytes / worthPart
-	if c.compressor.halved { // such entries leave the disk little to do, and shrink more if they are larger
-		enough = c.cfg.EntryBytes
+	full, enough := c.entryBytes(), c.cfg.EntryBytes/worthPart
+	if full > c.cfg.EntryBytes { // such entries leave the disk little to do, and shrink more if they are larger
+		enough = full
 	}
 	worth := c.inFlight == 0 || c.queue.bytes >= int64(enough)
 	if c.controls > 0 || c.inFlight >= c.cfg.InFlight || !worth {
 		return false
+	}
+	if c.queue.bytes < int64(full) {
+		if wait := c.linger.remaining(time.Now()); wait > 0 {
+			c.alarm.Reset(wait)
+			return false
+		}
 	}
 	if c.resync {
 		if c.inFlight > 0 {

@@ -3,15 +3,17 @@ package coalesce
 import (
 	"bytes"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 
+	"github.com/runnel-io/runnel/internal/core/packdict"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/stream"
 )
 
 const (
-	// minCompressedBlock is the size below which a block stays plain. Small blocks cost the most CPU
+	// minCompressedBlock is the size below which a block without a dictionary stays plain. Small blocks cost the most CPU
 	// time for each byte, and shrink the least.
 	minCompressedBlock = 2 << 10
 
@@ -20,56 +22,64 @@ const (
 	maxWorkers     = 4
 
 	// maxPooledBytes keeps the buffers of large records out of the pool.
-	maxPooledBytes = 2 * DefaultEntryBytes
+	maxPooledBytes = 2 * maxBlockBytes
 )
 
 // compressor is the proposer's state for compressing entries.
 type compressor struct {
-	chosen  []*block // of the current entry
+	tried   [][]block // the packs of the current entry that may shrink
+	chosen  []*block  // their blocks that are compressed alone
 	buffers []*buffers
 	backoff backoff
-	halved  bool // the latest entry shrank to less than half
+	vector  bool // all replicas can expand frames.Vector
+	shrinks int  // by what factor the latest entry did, rounded down
 }
 
 // buffers hold the compressed bodies of one worker until the entry is encoded.
 type buffers struct {
 	records       []stream.Record
 	plain, bodies []byte
+	dictionary    []byte
+	encoder       packdict.Encoder
 }
 
 var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
 
-// compress gives each block that shrinks a compressed body and its new size. The blocks must be sorted.
+// compress gives each block that shrinks a compressed body and its new size. The blocks must be sorted, and
+// have their positions.
 func (c *Coalescer) compress(f *flight, all []block) {
 	if c.legacy != nil { // readers of the older layouts estimate positions from sizes
 		return
 	}
 	z, plainBytes := &c.compressor, 0
-	for blocks := range streamsOf(all) {
-		had, size := len(z.chosen), 0
-		for i := range blocks {
-			if b := &blocks[i]; b.compressible() {
-				z.chosen, size = append(z.chosen, b), size+b.size
-			}
-		}
-		if size > 0 && z.backoff.skips(blocks[0].shard.Stream) {
-			z.chosen, size = z.chosen[:had], 0
-		}
-		plainBytes += size
+	version7 := c.cfg.Version7 != nil && c.cfg.Version7()
+	for pack := range streamsOf(all) {
+		plainBytes += z.choose(pack, version7)
 	}
-	if len(z.chosen) == 0 {
-		return
+	if z.vector = version7; len(z.chosen) > 0 {
+		z.run(f, max(1, min(plainBytes/bytesPerWorker, len(z.chosen), maxWorkers, runtime.GOMAXPROCS(0)/2)))
 	}
-	z.run(f, max(1, min(plainBytes/bytesPerWorker, len(z.chosen), maxWorkers, runtime.GOMAXPROCS(0)/2)))
-	shrank := false
-	for i, b := range z.chosen {
-		shrank = shrank || b.body != nil
-		if i+1 == len(z.chosen) || z.chosen[i+1].shard.Stream != b.shard.Stream {
-			z.backoff.note(b.shard.Stream, shrank)
-			shrank = false
+	for _, pack := range z.tried {
+		c.compressDependents(f, pack)
+		z.backoff.note(pack[0].shard.Stream, slices.ContainsFunc(pack, func(b block) bool { return b.body != nil }))
+	}
+	z.tried, z.chosen = z.tried[:0], z.chosen[:0]
+}
+
+// choose decides how the blocks of a pack are compressed, and returns the size of those that are compressed alone.
+func (z *compressor) choose(pack []block, dictionaries bool) (size int) {
+	had, dependents := len(z.chosen), dictionaries && assignRoles(pack)
+	for i := range pack {
+		if b := &pack[i]; b.role == alone && b.compressible() {
+			z.chosen, size = append(z.chosen, b), size+b.size
 		}
 	}
-	z.chosen = z.chosen[:0]
+	if size == 0 && !dependents || z.backoff.skips(pack[0].shard.Stream) {
+		z.chosen = z.chosen[:had]
+		return 0
+	}
+	z.tried = append(z.tried, pack)
+	return size
 }
 
 func (b *block) compressible() bool {
@@ -81,11 +91,11 @@ func (z *compressor) run(f *flight, workers int) {
 	var next atomic.Int32
 	work := func(buf *buffers) {
 		for i := next.Add(1) - 1; int(i) < len(z.chosen); i = next.Add(1) - 1 {
-			buf.compress(f, z.chosen[i])
+			buf.compress(f, z.chosen[i], z.vector)
 		}
 	}
 	for range workers {
-		z.buffers = append(z.buffers, bufferPool.Get().(*buffers))
+		z.take()
 	}
 	var others sync.WaitGroup
 	for _, buf := range z.buffers[1:] {
@@ -93,6 +103,22 @@ func (z *compressor) run(f *flight, workers int) {
 	}
 	work(z.buffers[0])
 	others.Wait()
+}
+
+// take adds buffers to those of the entry.
+func (z *compressor) take() *buffers {
+	z.buffers = append(z.buffers, bufferPool.Get().(*buffers))
+	return z.buffers[len(z.buffers)-1]
+}
+
+// shared returns buffers with an empty dictionary. No worker may be running.
+func (z *compressor) shared() *buffers {
+	if len(z.buffers) == 0 {
+		z.take()
+	}
+	buf := z.buffers[0]
+	buf.dictionary = buf.dictionary[:0]
+	return buf
 }
 
 // release frees the compressed bodies of the entry.
@@ -106,7 +132,11 @@ func (z *compressor) release() {
 	z.buffers = z.buffers[:0]
 }
 
-func (buf *buffers) compress(f *flight, b *block) {
+func (buf *buffers) compress(f *flight, b *block, vector bool) {
+	codec := b.codec
+	if codec == frames.Fast && vector {
+		codec = frames.Vector
+	}
 	for p := range f.piecesOf(b) {
 		buf.records = append(buf.records, p.records...)
 	}
@@ -120,20 +150,24 @@ func (buf *buffers) compress(f *flight, b *block) {
 		end := at + int(p.bytes)
 		// The comparison makes sure that the block holds the records, whatever the caller has passed.
 		if pre := p.precompressed; pre != nil && frames.Uses(pre.Frames, b.codec) && bytes.Equal(pre.Plain, plain[at:end]) {
-			buf.bodies = append(frames.Append(buf.bodies, b.codec, plain[done:at]), pre.Frames...)
+			buf.bodies = append(frames.Append(buf.bodies, codec, plain[done:at]), pre.Frames...)
 			done = end
 		}
 		at = end
 	}
-	buf.bodies = frames.Append(buf.bodies, b.codec, plain[done:])
+	buf.bodies = frames.Append(buf.bodies, codec, plain[done:])
+	buf.keep(b, begin)
+}
 
+// keep gives a block the body that begins at an offset of buf.bodies, if that is enough smaller than buf.plain.
+func (buf *buffers) keep(b *block, begin int) {
 	body := buf.bodies[begin:]
-	if !frames.Worthwhile(len(body), len(plain)) {
+	if !frames.Worthwhile(len(body), len(buf.plain)) {
 		buf.bodies = buf.bodies[:begin]
 		return
 	}
-	b.body, b.recordBytes = body, len(plain)-tableBytes
-	b.size -= len(plain) - len(body)
+	b.body, b.recordBytes = body, len(buf.plain)-b.count*stream.BlockRecordOverhead
+	b.size -= len(buf.plain) - len(body)
 }
 
 // backoff remembers the streams whose latest entries did not shrink. After two such entries in a row, a

@@ -40,6 +40,7 @@ type block struct {
 	size       int          // encoded
 	seal       *stream.Seal // nil: it is not encrypted
 	codec      frames.Codec
+	role       role
 	copied     *shardstate.CopiedBlock
 
 	// Set if the block is compressed.
@@ -74,7 +75,8 @@ func (f *flight) piecesOf(b *block) iter.Seq[*piece] {
 type filler struct {
 	byShard blockIndex
 	blocks  []block
-	size    int
+	size    int // before compression
+	limit   int // of size
 	f       *flight
 	spare   [][]piece // under the lock
 }
@@ -101,6 +103,7 @@ func (c *Coalescer) overhead(b *Batch, class uint8) int {
 func (c *Coalescer) fill() *flight {
 	fl := &c.filler
 	fl.begin()
+	fl.limit = c.entryBytes()
 	c.chooseLayout()
 	for {
 		k := c.queue.peek()
@@ -167,7 +170,7 @@ func (c *Coalescer) takeFrom(k *call) (full bool) {
 		if at < 0 {
 			overhead = c.overhead(b, class)
 		}
-		n, size := fl.room(b.Records[k.record:], c.cfg.EntryBytes-overhead)
+		n, size := fl.room(b.Records[k.record:], c.free(at, overhead))
 		if b.Once != nil || b.Copied != nil {
 			n, size = c.wholly(b, n, size)
 		} else if b.Precompressed != nil && k.record == 0 && n < len(b.Records) && fl.size > 0 {
@@ -188,7 +191,7 @@ func (c *Coalescer) takeFrom(k *call) (full bool) {
 		k.batch++
 		k.skipEmpty()
 	}
-	return fl.size >= c.cfg.EntryBytes
+	return fl.size >= fl.limit
 }
 
 // blockOf finds the block of the shard in the entry; without one it returns -1
@@ -214,11 +217,31 @@ func (c *Coalescer) blockOf(b *Batch) (at int, class uint8, why error) {
 	return -1, state.Class(), why
 }
 
-// room tells how many of the records fit into the entry, and how many bytes of
+// maxBlockBytes limits a block before compression, unless it has one record or one batch that must stay whole.
+// Readers fetch, expand and are charged for whole blocks.
+const maxBlockBytes = 1 << 20
+
+// maxGrowth is how many times EntryBytes an entry may hold before compression.
+const maxGrowth = 4
+
+// entryBytes returns the limit for the next entry before compression. It expects the entry to shrink like the last.
+func (c *Coalescer) entryBytes() int {
+	return c.cfg.EntryBytes * min(max(c.compressor.shrinks, 1), maxGrowth)
+}
+
+// free returns how many bytes a block of the entry can take. at is -1 for a new block.
+func (c *Coalescer) free(at, overhead int) int {
+	fl, used := &c.filler, overhead
+	if at >= 0 {
+		used = fl.blocks[at].size
+	}
+	return min(fl.limit-fl.size-overhead, max(maxBlockBytes, c.cfg.EntryBytes)-used)
+}
+
+// room tells how many of the records fit into free bytes, and how many bytes of
 // a block they are. An empty entry takes any first record, and then nothing else
 // if that is over the bound.
-func (fl *filler) room(records []stream.Record, bound int) (n, bytes int) {
-	free := bound - fl.size
+func (fl *filler) room(records []stream.Record, free int) (n, bytes int) {
 	for n := range records {
 		size := records[n].Size() + stream.BlockRecordOverhead
 		if bytes+size > free && (n > 0 || fl.size > 0) {

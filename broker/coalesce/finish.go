@@ -34,6 +34,7 @@ func (c *Coalescer) finish(f *flight, result any, err error) {
 		c.resync = true
 		c.finishControl(f.control, result, err)
 	} else {
+		c.linger.committed(c.clock.src.Elapsed() - f.began)
 		c.finishAppend(f, result, err)
 	}
 	c.nudge()

@@ -33,8 +33,9 @@ type group struct {
 	mu      sync.Mutex
 	leader  bool
 	term    uint64
-	hold    bool      // entries wait for release
-	waiting []*waiter // in the order of the log
+	hold    bool          // entries wait for release
+	delay   time.Duration // until an entry that is not held is answered
+	waiting []*waiter     // in the order of the log
 	index   uint64
 	entries []logged
 	fail    error // what the next proposals fail with
@@ -137,7 +138,11 @@ func (g *group) Propose(e raftlog.Encoded) Proposal {
 	}
 	g.note(parsed, e.Len())
 	g.waiting = append(g.waiting, w)
-	if !g.hold {
+	switch {
+	case g.hold:
+	case g.delay > 0:
+		time.AfterFunc(g.delay, func() { g.release(1) })
+	default:
 		g.apply(1)
 	}
 	return w

@@ -16,7 +16,6 @@ import (
 // keys then: the stores of all replicas take them faster so.
 func (c *Coalescer) place(f *flight, all []block) {
 	c.sort(all)
-	c.compress(f, all) // segments count the stored size
 	f.stamp = c.nextStamp(c.floor)
 	var rolled uint // a bit for each class: an entry has one segment of each
 	for blocks := range streamsOf(all) {
@@ -34,7 +33,9 @@ func (c *Coalescer) place(f *flight, all []block) {
 			c.position(&blocks[i])
 		}
 	}
+	c.compress(f, all)
 	for i := range all {
+		c.tip.Segment(all[i].class).Bytes += uint64(all[i].size)
 		first := all[i].first
 		for p := range f.piecesOf(&all[i]) {
 			p.block, p.first = int32(i), first
@@ -70,9 +71,7 @@ func (c *Coalescer) position(b *block) {
 	if planted.On(planted.ReusePosition) && b.count > 1 {
 		c.tip.Next--
 	}
-	seg := c.tip.Segment(b.class)
-	seg.Bytes += uint64(b.size)
-	seg.Blocks++
+	c.tip.Segment(b.class).Blocks++
 }
 
 // Segments are begun anew when they are full or, so that little data expires

@@ -51,7 +51,7 @@ func (c *Coalescer) proposeAppend(f *flight) {
 	}
 	encoded := entry.Finish(c.term, command)
 	f.bytes = encoded.Len()
-	c.compressor.halved = f.bytes < c.filler.size/2
+	c.compressor.shrinks = c.filler.size / f.bytes
 	c.release(f)
 	c.send(f, encoded)
 }

@@ -20,7 +20,7 @@ const (
 	VersionJournal = 5 // the journal, one pack per entry and stream, tiering, and queues
 	VersionRepair  = 6 // accepted losses of records, caps on stored bytes and regions, compression, and moves of shards
 
-	VersionStrictAuth = 7 // the requirement of strict authentication
+	VersionStrictAuth = 7 // the requirement of strict authentication, and blocks with dictionaries or the vector codec
 )
 
 // Readable returns an error if this binary does not support the format version in use.

@@ -70,3 +70,28 @@ func (m *Machine) nearTail(open openRun, from stream.Position) bool {
 	}
 	return uint64(from) >= m.recent.from.Load()
 }
+
+// InTailCache reports whether the shard's records from a position on are all in the tail cache, and
+// probably have at most maxBytes.
+func (m *Machine) InTailCache(id stream.ShardID, from stream.Position, maxBytes int) bool {
+	s, open, err := m.readable(id)
+	if err != nil || from > s.LastPosition {
+		return err == nil
+	}
+	first := firstFrom(open.packs, from)
+	if open.first == 0 || from <= open.after || first == len(open.packs) {
+		return false
+	}
+	stored, records := 0, open.packs[len(open.packs)-1].Records
+	if first > 0 {
+		records -= open.packs[first-1].Records
+	}
+	for _, block := range open.packs[first:] {
+		stored += int(block.Size)
+	}
+	if max(stored, int(s.Bytes/s.Records)*int(records)) > maxBytes {
+		return false
+	}
+	_, cached := m.cache.Pack(m.group, open.packs[first].At)
+	return cached
+}

@@ -18,6 +18,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/runnel-io/runnel/internal/core/packdict"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -178,7 +179,7 @@ func (c *Cache) Pack(group uint32, p stream.Position) (_ stream.Pack, hit bool) 
 }
 
 // Block returns a shard's block in the pack that holds position p. The block is decrypted if a reader
-// has passed it to Opened, but never expanded. An error means that the cached pack is corrupt or has no
+// has passed it to Opened, and expanded only if it depends on a dictionary. An error means that the cached pack is corrupt or has no
 // such block.
 func (c *Cache) Block(group uint32, p stream.Position, shard uint32) (block stream.Block, hit bool, err error) {
 	var opened bool
@@ -191,7 +192,9 @@ func (c *Cache) Block(group uint32, p stream.Position, shard uint32) (block stre
 	if c.count(hit); !hit || opened {
 		return block, hit, nil
 	}
-	block, err = pack.block(shard)
+	if block, err = pack.block(shard); err == nil {
+		block, err = packdict.Resolve(block, pack.Encoded())
+	}
 	return block, true, err
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/internal/lib/retry"
@@ -48,7 +49,7 @@ func (d directReads) Subscribe(ctx context.Context, name, shard string, from cli
 	}
 	brief, cancel := context.WithTimeout(ctx, directTimeout)
 	defer cancel()
-	sub, err := d.subscribe(brief, name, shard, start, broker.Terms{AcceptCompressed: true})
+	sub, err := d.subscribe(compression.AcceptVector(brief), name, shard, start, broker.Terms{AcceptCompressed: true})
 	if err != nil {
 		return d.Source.Subscribe(ctx, name, shard, from)
 	}

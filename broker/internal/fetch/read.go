@@ -10,7 +10,9 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/core/tier"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -41,7 +43,8 @@ func (svc *Service) readIterator(ctx context.Context, token string, limit, maxBy
 		return stream.ReadResult{}, err
 	}
 	p, err := svc.read(ctx, r, ReadRequest{
-		From: from, MaxRecords: limit, MaxBytes: min(maxBytes, stream.MaxReadBytes), Charge: true, AcceptCompressed: acceptCompressed,
+		From: from, MaxRecords: limit, MaxBytes: min(maxBytes, stream.MaxReadBytes), Charge: true,
+		AcceptCompressed: acceptCompressed, acceptVector: compression.AcceptsVector(ctx),
 	})
 	if err != nil {
 		return stream.ReadResult{}, err
@@ -100,6 +103,10 @@ type ReadRequest struct {
 	Stale      bool // any replica may serve it: the group has no leader
 	follower   bool // a follower may serve it: the caller has checked its freshness
 
+	// FromMemory makes the read fail with CodeUnavailable, and without a charge, unless the shard is open, has no
+	// copied records, and has all from From on in the tail cache, within about MaxBytes.
+	FromMemory bool
+
 	// ReportExpired asks for Part.Expired. UnreadSinceMs is Part.UnreadSinceMs of the reader's previous
 	// read, or 0.
 	ReportExpired bool
@@ -112,6 +119,12 @@ type ReadRequest struct {
 	// AcceptCompressed allows compressed blocks in the result, which yield no records until they are
 	// expanded. Limits and quotas count their uncompressed size.
 	AcceptCompressed bool
+	acceptVector     bool // also those that use frames.Vector
+}
+
+// accepts reports whether the reader takes a decrypted block as it is.
+func (req *ReadRequest) accepts(b stream.Block) bool {
+	return !b.Compressed() || req.AcceptCompressed && (req.acceptVector || !compression.UsesVector(b) || planted.On(planted.VectorForAll))
 }
 
 // Part is the result of one read of a shard. Its records alias memory shared with other readers and
@@ -191,11 +204,18 @@ func (svc *Service) readPeer(ctx context.Context, node string, r shardgroup.Shar
 	peer, compressed := svc.cfg.Peer(node), req
 	compressed.AcceptCompressed = true
 	p, err := peer.Read(ctx, compressed)
-	if err != nil || req.AcceptCompressed {
+	if err != nil {
 		return p, err
 	}
+	if p.Shard.ID != r.Shard.ID { // the result of a poll lacks it
+		p.Shard = shardgroup.ShardInfo(r.Shard)
+	}
 	for i := range p.Blocks {
+		if req.accepts(p.Blocks[i].Block) {
+			continue
+		}
 		if p.Blocks[i].Block, err = svc.keys.Expand(r, p.Blocks[i].Block); err != nil {
+			req.AcceptCompressed = false
 			return peer.Read(ctx, req) // the node that stores the block must find the corruption and report it
 		}
 	}
@@ -205,6 +225,7 @@ func (svc *Service) readPeer(ctx context.Context, node string, r shardgroup.Shar
 // ReadLocal reads from this node's replica of the shard's group, which must be the leader unless the
 // request accepts stale data.
 func (svc *Service) ReadLocal(ctx context.Context, req ReadRequest) (Part, error) {
+	req.acceptVector = req.acceptVector || compression.AcceptsVector(ctx)
 	r, err := svc.groups.ShardByID(ctx, req.Shard)
 	if err != nil {
 		return Part{}, err
@@ -215,6 +236,9 @@ func (svc *Service) ReadLocal(ctx context.Context, req ReadRequest) (Part, error
 func (svc *Service) readReplica(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, req ReadRequest) (Part, error) {
 	if g == nil || !svc.canServe(g, req) {
 		return Part{}, cluster.ErrNoLeader
+	}
+	if req.FromMemory && !inMemory(g, req) {
+		return Part{}, errNotInMemory
 	}
 	if req.Charge && svc.throttle.Enabled() && chargeable(r, g, req.From) {
 		if err := svc.throttle.ChargeRead(r, g); err != nil {
@@ -245,6 +269,15 @@ func (svc *Service) readReplica(ctx context.Context, r shardgroup.ShardRef, g *s
 			return Part{}, cluster.ErrNoLeader
 		}
 	}
+}
+
+var errNotInMemory = stream.Errorf(stream.CodeUnavailable, "the records are not in memory")
+
+func inMemory(g *shardgroup.Group, req ReadRequest) bool {
+	st, _ := g.Machine.Shard(req.Shard)
+	copies := st.Mirror.Get()
+	return st.Phase == shardlog.Open && !copies.Copying() && req.From > max(copies.Last.Position, copies.StoredLast) &&
+		g.Machine.InTailCache(req.Shard, req.From, req.MaxBytes)
 }
 
 // canServe reports whether this node's replica may serve a read.
@@ -320,7 +353,7 @@ func (p *Part) fill(blocks []stream.Block, req ReadRequest, expand func(stream.B
 		}
 		rb := stream.ReadBlock{Block: block, First: max(req.From, h.First), Last: block.Last()}
 		whole, full := rb.First == h.First && (fits || req.Whole), false
-		if block.Compressed() && (!whole || !req.AcceptCompressed) {
+		if block.Compressed() && !whole || !req.accepts(block) {
 			if rb.Block, err = expand(block); err != nil {
 				return err
 			}

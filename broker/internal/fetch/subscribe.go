@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/throttle"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -34,6 +35,7 @@ type Subscription struct {
 	forwarded    bool          // another node served it
 
 	acceptCompressed bool
+	acceptVector     bool
 	waiting          *waitScope // of the last wait for records, or nil
 
 	reportExpired bool
@@ -110,6 +112,7 @@ func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from st
 		return nil, svc.groups.Replaced(name)
 	}
 	s.maxStale, s.reportExpired, s.acceptCompressed = t.MaxStale, t.ReportExpired, t.AcceptCompressed
+	s.acceptVector = compression.AcceptsVector(ctx)
 	if t.Consumer == "" && t.LimitAnonymous {
 		s.pace = svc.throttle.Pace(s.r.Shard.ID, throttle.Consumer{})
 	}
@@ -168,6 +171,7 @@ const newLeaderTimeout = 2500 * time.Millisecond
 func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
 	req := ReadRequest{From: s.next, MaxRecords: stream.MaxReadRecords, MaxBytes: max(maxBytes, 1), Whole: true, CountFrom: s.countFrom}
 	req.ReportExpired, req.UnreadSinceMs, req.AcceptCompressed = s.reportExpired, s.unreadSinceMs, s.acceptCompressed
+	req.acceptVector = s.acceptVector
 	if s.behind {
 		if p, err := s.catchUp(ctx, req, cluster.OperationTimeout); err != nil || p.hasNews() || p.Stale {
 			return p, err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/core/damage"
+	"github.com/runnel-io/runnel/internal/core/packdict"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -83,6 +84,7 @@ type Reader struct {
 	it           *storage.Iter
 	hints        *extentCache
 	key          []byte
+	dictionary   []byte
 }
 
 // Open returns a reader of a region in a segment of the given size. The caller must close it.
@@ -100,7 +102,7 @@ func (r *Reader) Close() error { return r.it.Close() }
 // Block reads one block, without read-ahead. It returns the same errors as Append.
 func (r *Reader) Block(at Location) (stream.Block, error) {
 	var block [1]stream.Block
-	_, err := r.fill(block[:], []Location{at}, int(at.Size))
+	_, err := r.read(block[:], []Location{at}, int(at.Size))
 	return block[0], err
 }
 
@@ -127,7 +129,7 @@ func (r *Reader) Append(ctx context.Context, blocks []stream.Block, all []Locati
 		batch, size := c.nextBatch(rest)
 		rest = rest[len(batch):]
 		more := blocks[:len(blocks)+len(batch)]
-		missed, err := r.fill(more[len(blocks):], batch, size)
+		missed, err := r.read(more[len(blocks):], batch, size)
 		if err != nil {
 			return blocks, err
 		}
@@ -162,8 +164,16 @@ type diskRead struct {
 	into  []byte
 }
 
-// fill sets blocks[i] to the block at batch[i], and returns how many came from the disk. It starts all
-// disk reads before it waits for the first.
+// read sets blocks[i] to the block at batch[i], and returns how many reads went to the disk.
+func (r *Reader) read(blocks []stream.Block, batch []Location, size int) (missed int, err error) {
+	if missed, err = r.fill(blocks, batch, size); err != nil {
+		return 0, err
+	}
+	dictionaries, err := r.resolve(blocks, batch)
+	return missed + dictionaries, err
+}
+
+// fill is read, but leaves the blocks as they are stored. It starts all disk reads before it waits for the first.
 func (r *Reader) fill(blocks []stream.Block, batch []Location, size int) (missed int, err error) {
 	var started []diskRead
 	buf := make([]byte, size)
@@ -175,7 +185,7 @@ func (r *Reader) fill(blocks []stream.Block, batch []Location, size int) (missed
 				continue
 			}
 		}
-		extent, done, err := r.start(into, at)
+		extent, done, err := r.start(into, at.Pack, int(at.Offset))
 		if err == nil && done {
 			blocks[i], err = r.parse(into, at)
 		}
@@ -203,20 +213,20 @@ func (r *Reader) fill(blocks []stream.Block, batch []Location, size int) (missed
 	return len(started), nil
 }
 
-// start reads a block if it is in memory, and otherwise asks the disk for it.
-func (r *Reader) start(into []byte, at Location) (_ storage.Extent, done bool, err error) {
-	if err := r.seek(at.Pack); err != nil {
+// start reads a part of a pack if it is in memory, and otherwise asks the disk for it.
+func (r *Reader) start(into []byte, pack stream.Position, offset int) (_ storage.Extent, done bool, err error) {
+	if err := r.seek(pack); err != nil {
 		return storage.Extent{}, false, err
 	}
 	extent, separate := r.it.Extent()
 	if !separate {
-		return extent, true, r.it.ReadValueAt(into, int(at.Offset))
+		return extent, true, r.it.ReadValueAt(into, offset)
 	}
 	if extent.Len() > sharedPack*len(into) {
-		r.hints.put(r.region.Group, at.Pack, extent)
+		r.hints.put(r.region.Group, pack, extent)
 	}
-	if done = extent.ReadCached(into, int(at.Offset)); !done {
-		extent.Prefetch(int(at.Offset), len(into))
+	if done = extent.ReadCached(into, offset); !done {
+		extent.Prefetch(offset, len(into))
 	}
 	return extent, done, nil
 }
@@ -260,6 +270,9 @@ func (r *Reader) repair(into []byte, at Location) (stream.Block, error) {
 	}
 	copy(into, pack[min(len(pack), int(at.Offset)):])
 	block, err := at.parse(into)
+	if err == nil {
+		block, err = packdict.Resolve(block, pack)
+	}
 	if err != nil {
 		err = fmt.Errorf("%w: block at position %d in the pack at position %d: %w", storage.ErrCorrupt, at.First, at.Pack, err)
 		return stream.Block{}, errors.Join(err, packErr)

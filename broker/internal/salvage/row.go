@@ -74,14 +74,16 @@ func (r Row) TakeFromTier(ctx context.Context, store storage.Reader, client *tie
 			none = true
 		case len(res.Blocks) > 0 && b.matches(res.Blocks[0].Encoded()):
 			r.Blocks[i].Found = res.Blocks[0].Encoded()
+		case len(res.Blocks) > 0 && b.Size > 0:
+			r.Blocks[i].Found = r.recompress(i, res.Blocks[0])
 		}
 	}
 	return none, nil
 }
 
-// Missing returns the blocks of which no copy was found.
+// Missing returns the blocks of which no copy was found, and those that depend on such a block.
 func (r Row) Missing() []Block {
-	return slices.DeleteFunc(slices.Clone(r.Blocks), func(b Block) bool { return b.Found != nil })
+	return slices.DeleteFunc(slices.Clone(r.Blocks), r.readable)
 }
 
 // Patch returns a damaged copy of the row with the blocks that were found in their places.
@@ -117,6 +119,9 @@ func (r Row) Encode(previousMs int64) (value []byte, hasLost bool) {
 		return e.lost(r.Key.First, 1, stream.BlockOverhead), true
 	}
 	for _, b := range r.Blocks {
+		if !r.readable(b) {
+			b.Found = nil
+		}
 		e.addBlock(b)
 	}
 	if e.hasLost || len(r.Blocks) == 0 {

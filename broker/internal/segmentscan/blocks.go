@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/core/packdict"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -26,8 +27,8 @@ type Blocks struct {
 	Shard  stream.ShardID
 	Before uint64 // records that the shard had before the next block
 
-	warmed   bool
-	key, buf []byte
+	warmed               bool
+	key, buf, dictionary []byte
 }
 
 // Rows reads the blocks from position first up to end that have a row each.
@@ -42,7 +43,7 @@ func (r *Blocks) Rows(first, end stream.Position) error {
 		}
 		v, err := r.Iter.ValueAndErr()
 		if err == nil {
-			err = r.emitEncoded(v, k.First)
+			err = r.emitEncoded(v, v, k.First)
 		}
 		if err != nil {
 			return err
@@ -98,7 +99,7 @@ func (r *Blocks) Indexed(at, first stream.Position, offset, size uint32) error {
 	}
 	r.buf = slices.Grow(r.buf[:0], int(size))[:size]
 	if r.Iter.ReadValueAt(r.buf, int(offset)) == nil {
-		if b, err := stream.ParseStoredBlock(r.buf); err == nil && b.Header().First == first {
+		if b, err := r.resolve(r.buf); err == nil && b.Header().First == first {
 			return r.emit(b)
 		}
 	}
@@ -106,7 +107,21 @@ func (r *Blocks) Indexed(at, first stream.Position, offset, size uint32) error {
 	if err != nil {
 		return err
 	}
-	return r.emitEncoded(v[min(len(v), int(offset)):min(len(v), int(offset+size))], first)
+	return r.emitEncoded(v[min(len(v), int(offset)):min(len(v), int(offset+size))], v, first)
+}
+
+// resolve parses a block of the current pack, and expands it if it depends on a dictionary.
+func (r *Blocks) resolve(encoded []byte) (stream.Block, error) {
+	b, err := stream.ParseStoredBlock(encoded)
+	if err != nil || !packdict.Dependent(b) {
+		return b, err
+	}
+	at := packdict.RangeOf(b)
+	r.dictionary = slices.Grow(r.dictionary[:0], at.Size)[:at.Size]
+	if err := r.Iter.ReadValueAt(r.dictionary, at.Offset); err != nil {
+		return stream.Block{}, err
+	}
+	return packdict.Expand(b, r.dictionary)
 }
 
 func (r *Blocks) seek(id stream.ShardID, p stream.Position) error {
@@ -117,8 +132,11 @@ func (r *Blocks) seek(id stream.ShardID, p stream.Position) error {
 	return r.Corrupt(p, errors.New("its row is missing"))
 }
 
-func (r *Blocks) emitEncoded(v []byte, first stream.Position) error {
-	b, err := stream.ParseStoredBlock(v)
+func (r *Blocks) emitEncoded(encoded, row []byte, first stream.Position) error {
+	b, err := stream.ParseStoredBlock(encoded)
+	if err == nil {
+		b, err = packdict.Resolve(b, row)
+	}
 	if err == nil && b.Header().First != first {
 		err = fmt.Errorf("the block header has first position %d", b.Header().First)
 	}

@@ -102,6 +102,7 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 		Packing:    packing,
 		Version2:   func() bool { return svc.meta.Topology().Version >= metadata.VersionPacks },
 		Version5:   func() bool { return svc.meta.Topology().Version >= metadata.VersionJournal },
+		Version7:   func() bool { return svc.meta.Topology().Version >= metadata.VersionStrictAuth },
 		Logger:     log,
 	})
 	g.Trimmer = coalesce.NewTrimmer(coalesce.TrimConfig{

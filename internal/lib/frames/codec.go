@@ -17,10 +17,18 @@ type Codec uint8
 
 // The codecs.
 const (
-	None  Codec = iota
-	Fast        // a MinLZ block
-	Small       // a Zstandard frame
+	None   Codec = iota
+	Fast         // a MinLZ block
+	Small        // a Zstandard frame
+	Vector       // a SIMD block of MinLZ 1.1; it needs format version 7
 )
+
+// minVectorBytes is the size below which Append uses Fast in place of Vector, because smaller SIMD blocks
+// take several times longer to expand.
+const minVectorBytes = 128 << 10
+
+// vectorType marks the size in the header of a SIMD block.
+const vectorType = 1 << 24
 
 func (c Codec) String() string {
 	switch c {
@@ -30,6 +38,8 @@ func (c Codec) String() string {
 		return "fast"
 	case Small:
 		return "small"
+	case Vector:
+		return "vector"
 	}
 	return fmt.Sprintf("codec %d", uint8(c))
 }
@@ -38,9 +48,13 @@ func (c Codec) String() string {
 // be used.
 func (c Codec) compress(dst, plain []byte) []byte {
 	switch c {
-	case Fast:
+	case Fast, Vector:
+		level := minlz.LevelFastest
+		if c == Vector {
+			level = minlz.LevelSuperFastSIMD
+		}
 		dst = slices.Grow(dst, minlz.MaxEncodedLen(len(plain)))
-		if out, err := minlz.Encode(dst[len(dst):cap(dst)], plain, minlz.LevelFastest); err == nil {
+		if out, err := minlz.Encode(dst[len(dst):cap(dst)], plain, level); err == nil {
 			return dst[:len(dst)+copy(dst[len(dst):cap(dst)], out)]
 		}
 	case Small:
@@ -57,11 +71,15 @@ var errOtherSize = errors.New("it does not have its declared size")
 func (c Codec) expand(plain, stored []byte) (err error) {
 	out := stored
 	switch c {
-	case Fast:
+	case Fast, Vector:
 		// Decode would allocate whatever size the block claims, and also accept other formats.
-		// A block of MinLZ 1.0 begins with a zero and its size.
+		// A MinLZ block begins with a zero, its type and its size.
+		size := uint64(len(plain))
+		if c == Vector {
+			size |= vectorType
+		}
 		var header [1 + binary.MaxVarintLen32]byte
-		if !bytes.HasPrefix(stored, binary.AppendUvarint(header[:1], uint64(len(plain)))) {
+		if !bytes.HasPrefix(stored, binary.AppendUvarint(header[:1], size)) {
 			return errOtherSize
 		}
 		out, err = minlz.Decode(plain, stored)

@@ -39,7 +39,10 @@ func Append(dst []byte, codec Codec, plain []byte) []byte {
 		body := begin + headerSize
 		dst = append(dst, make([]byte, headerSize)...)
 		used := codec
-		if dst = codec.compress(dst, part); len(dst)-body >= len(part) {
+		if used == Vector && len(part) < minVectorBytes {
+			used = Fast
+		}
+		if dst = used.compress(dst, part); len(dst)-body >= len(part) {
 			dst, used = append(dst[:body], part...), None
 		}
 		dst[begin] = byte(used)
@@ -80,6 +83,18 @@ func Uses(encoded []byte, codec Codec) bool {
 		encoded = rest
 	}
 	return true
+}
+
+// Contains reports whether a frame uses the codec. It ignores what follows a malformed frame.
+func Contains(encoded []byte, codec Codec) bool {
+	for len(encoded) > 0 {
+		f, rest, err := next(encoded)
+		if err != nil || f.codec == codec {
+			return err == nil
+		}
+		encoded = rest
+	}
+	return false
 }
 
 // Single reports whether encoded is exactly one frame.
@@ -129,7 +144,7 @@ func next(b []byte) (f frame, rest []byte, err error) {
 	f = frame{codec: Codec(b[0]), plainBytes: size(b[1:]), sum: binary.LittleEndian.Uint32(b[7:])}
 	storedBytes := size(b[4:])
 	switch {
-	case f.codec > Small:
+	case f.codec > Vector:
 		return f, nil, fmt.Errorf("a compressed frame has the unknown codec %d", b[0])
 	case f.plainBytes == 0 || f.plainBytes > MaxPlainBytes:
 		return f, nil, fmt.Errorf("a compressed frame claims %d bytes; it must have 1 to %d", f.plainBytes, MaxPlainBytes)

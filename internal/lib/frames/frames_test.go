@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 )
 
-var codecs = []Codec{None, Fast, Small}
+var codecs = []Codec{None, Fast, Small, Vector}
 
 func text(n int) []byte {
 	var b []byte
@@ -67,6 +67,43 @@ func TestStoredFrames(t *testing.T) {
 		encoded, _ := hex.DecodeString(stored)
 		if got, err := expanded(encoded, 64); err != nil || string(got) != want || !Uses(encoded, codec) || Uses(encoded, None) {
 			t.Errorf("%s: %q, %v; it is now written as %x", codec, got, err, Append(nil, codec, []byte(want)))
+		}
+	}
+}
+
+// repeated is large enough for Vector, and shrinks to very little.
+var repeated = bytes.Repeat([]byte("ab"), minVectorBytes/2)
+
+func TestStoredVectorFrame(t *testing.T) {
+	encoded, _ := hex.DecodeString("" +
+		"030000026401004217c4ab008080880805cc01060004003902271f00000000000000000000000000000000000000000000000000000000000000000000000000" +
+		"000000000000000000000000000000000000000802020408101802ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff" +
+		"ffffffffffffffffffffffffffffffffffffff3f00029a0404000000000400000400000000000000040000000000000000000000000000000300000000000000" +
+		"000000000000000000000000000000000000000000000000000013000830ca030000000000000000000000000000000000000000000000000000000000000000" +
+		"00000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000" +
+		"00000000000000000000000000000000000000000000000000000000100000100801cc6162616261626162400102d2")
+	if got, err := expanded(encoded, len(repeated)); err != nil || !bytes.Equal(got, repeated) || !Contains(encoded, Vector) {
+		t.Errorf("%d bytes, %v; it is now written as %x", len(got), err, Append(nil, Vector, repeated))
+	}
+}
+
+func TestVectorIsOnlyForLargeFrames(t *testing.T) {
+	if encoded := Append(nil, Vector, text(minVectorBytes-1)); !Uses(encoded, Fast) {
+		t.Error("a small frame does not use the fast codec")
+	}
+	plain := text(MaxPlainBytes + 1000)
+	if encoded := Append(nil, Vector, plain); !Contains(encoded, Vector) || len(encoded) >= len(Append(nil, Fast, plain)) {
+		t.Errorf("a large frame has %d bytes", len(encoded))
+	}
+}
+
+// A released reader is told by the codec number whether it can expand a frame.
+func TestFrameMustHaveTheTypeOfItsCodec(t *testing.T) {
+	for _, codec := range []Codec{Fast, Vector} {
+		encoded := Append(nil, codec, repeated)
+		encoded[0] = byte(Fast + Vector - codec)
+		if _, err := expanded(encoded, len(repeated)); err == nil {
+			t.Errorf("a block of the codec %s was accepted for the other", codec)
 		}
 	}
 }
@@ -140,10 +177,11 @@ func TestCodecsAreSharedBetweenBubbles(t *testing.T) {
 func FuzzExpand(f *testing.F) {
 	for _, codec := range codecs {
 		f.Add(Append(nil, codec, text(300)))
+		f.Add(Append(nil, codec, append(text(3000), repeated...)))
 		f.Add(Append(Append(nil, codec, make([]byte, 60_000)), codec, noise(20)))
 	}
 	f.Fuzz(func(t *testing.T, encoded []byte) {
-		const limit = 64 << 10
+		const limit = 2 * minVectorBytes
 		var plain []byte
 		var err error
 		if n := allocated(func() { plain, err = expanded(encoded, limit) }); n > limit+MaxPlainBytes {

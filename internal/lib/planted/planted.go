@@ -83,6 +83,8 @@ const (
 	OpenRunsLost    Bug = "open-runs-lost"     // a start does not look for what was packed since the rows of shards were written
 	PacksGoEarly    Bug = "packs-go-early"     // with the first shard of theirs that is purged
 	OffsetOfTaken   Bug = "offset-of-taken"    // a block's offset in its pack omits the rejected blocks before it
+	VectorForAll    Bug = "vector-for-all"     // blocks of the vector codec go to readers that have not asked for them
+	DictionaryLost  Bug = "dictionary-lost"    // blocks whose dictionary is lost are not reported with it
 	OldRunsLost     Bug = "old-runs-lost"      // the change to the indexed layout ends old segments without writing their open runs
 	ForwardUnsure   Bug = "forward-unanswered" // a put whose forwarding failed is acknowledged
 	FlipFirst       Bug = "flip-before-close"  // the shard map changes while the parents still take records

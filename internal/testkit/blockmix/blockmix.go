@@ -33,12 +33,11 @@ var Forms = []Form{Fast, Plain, {compression.Small, false}, {compression.Small, 
 // Of returns the form of a block that has been decrypted, but not expanded.
 func Of(b stream.Block) Form {
 	f := Form{compression.None, b.Encrypted()}
-	_, _ = b.Expand(func(_, body []byte) error { // only for a look at the frames
-		if f.Compression = compression.Small; frames.Uses(body, frames.Fast) {
-			f.Compression = compression.Fast
-		}
-		return nil
-	})
+	if body := compression.Body(b); frames.Contains(body, frames.Small) {
+		f.Compression = compression.Small
+	} else if body != nil {
+		f.Compression = compression.Fast
+	}
 	return f
 }
 

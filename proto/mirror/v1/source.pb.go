@@ -529,6 +529,8 @@ type ReadStart struct {
 	// The last record that the reader has. The call fails with FORGOTTEN if the source has lost it.
 	LastPosition  uint64 `protobuf:"varint,6,opt,name=last_position,json=lastPosition,proto3" json:"last_position,omitempty"`
 	LastArrivedMs int64  `protobuf:"varint,7,opt,name=last_arrived_ms,json=lastArrivedMs,proto3" json:"last_arrived_ms,omitempty"`
+	// Lets the server send blocks that use codec 3.
+	AcceptVector  bool `protobuf:"varint,8,opt,name=accept_vector,json=acceptVector,proto3" json:"accept_vector,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -610,6 +612,13 @@ func (x *ReadStart) GetLastArrivedMs() int64 {
 		return x.LastArrivedMs
 	}
 	return 0
+}
+
+func (x *ReadStart) GetAcceptVector() bool {
+	if x != nil {
+		return x.AcceptVector
+	}
+	return false
 }
 
 type ReadResponse struct {
@@ -1329,7 +1338,7 @@ const file_mirror_v1_source_proto_rawDesc = "" +
 	"\bidentity\x18\x02 \x01(\tR\bidentity\x121\n" +
 	"\x05start\x18\x03 \x01(\v2\x1b.runnel.mirror.v1.ReadStartR\x05start\x12!\n" +
 	"\fcredit_bytes\x18\x04 \x01(\rR\vcreditBytes\x12\x14\n" +
-	"\x05count\x18\x05 \x01(\bR\x05count\"\xe5\x01\n" +
+	"\x05count\x18\x05 \x01(\bR\x05count\"\x8a\x02\n" +
 	"\tReadStart\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x1f\n" +
 	"\vcreated_sec\x18\x02 \x01(\x03R\n" +
@@ -1338,7 +1347,8 @@ const file_mirror_v1_source_proto_rawDesc = "" +
 	"\x0funread_since_ms\x18\x04 \x01(\x03R\runreadSinceMs\x12\x18\n" +
 	"\aprocess\x18\x05 \x01(\x06R\aprocess\x12#\n" +
 	"\rlast_position\x18\x06 \x01(\x04R\flastPosition\x12&\n" +
-	"\x0flast_arrived_ms\x18\a \x01(\x03R\rlastArrivedMs\"\xc8\x02\n" +
+	"\x0flast_arrived_ms\x18\a \x01(\x03R\rlastArrivedMs\x12#\n" +
+	"\raccept_vector\x18\b \x01(\bR\facceptVector\"\xc8\x02\n" +
 	"\fReadResponse\x12\x16\n" +
 	"\x06blocks\x18\x01 \x01(\fR\x06blocks\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12&\n" +

@@ -1004,8 +1004,10 @@ type ReadRecordsRequest struct {
 	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Lets the server send blocks compressed, as they are stored. Limits count their expanded size.
 	AcceptCompressed bool `protobuf:"varint,3,opt,name=accept_compressed,json=acceptCompressed,proto3" json:"accept_compressed,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Extends accept_compressed, which covers codecs 1 and 2, to codec 3.
+	AcceptVector  bool `protobuf:"varint,4,opt,name=accept_vector,json=acceptVector,proto3" json:"accept_vector,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReadRecordsRequest) Reset() {
@@ -1055,6 +1057,13 @@ func (x *ReadRecordsRequest) GetLimit() uint32 {
 func (x *ReadRecordsRequest) GetAcceptCompressed() bool {
 	if x != nil {
 		return x.AcceptCompressed
+	}
+	return false
+}
+
+func (x *ReadRecordsRequest) GetAcceptVector() bool {
+	if x != nil {
+		return x.AcceptVector
 	}
 	return false
 }
@@ -1338,8 +1347,10 @@ type SubscribeStart struct {
 	ReportExpired bool `protobuf:"varint,8,opt,name=report_expired,json=reportExpired,proto3" json:"report_expired,omitempty"`
 	// Lets the server send blocks compressed, as they are stored. Credit counts their expanded size.
 	AcceptCompressed bool `protobuf:"varint,9,opt,name=accept_compressed,json=acceptCompressed,proto3" json:"accept_compressed,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Extends accept_compressed, which covers codecs 1 and 2, to codec 3.
+	AcceptVector  bool `protobuf:"varint,10,opt,name=accept_vector,json=acceptVector,proto3" json:"accept_vector,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubscribeStart) Reset() {
@@ -1431,6 +1442,13 @@ func (x *SubscribeStart) GetReportExpired() bool {
 func (x *SubscribeStart) GetAcceptCompressed() bool {
 	if x != nil {
 		return x.AcceptCompressed
+	}
+	return false
+}
+
+func (x *SubscribeStart) GetAcceptVector() bool {
+	if x != nil {
+		return x.AcceptVector
 	}
 	return false
 }
@@ -2066,11 +2084,12 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\x05Block\x12\x18\n" +
 	"\aencoded\x18\x01 \x01(\fR\aencoded\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +
-	"\x04last\x18\x03 \x01(\x04R\x04last\"s\n" +
+	"\x04last\x18\x03 \x01(\x04R\x04last\"\x98\x01\n" +
 	"\x12ReadRecordsRequest\x12\x1a\n" +
 	"\biterator\x18\x01 \x01(\tR\biterator\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12+\n" +
-	"\x11accept_compressed\x18\x03 \x01(\bR\x10acceptCompressed\"\xa7\x02\n" +
+	"\x11accept_compressed\x18\x03 \x01(\bR\x10acceptCompressed\x12#\n" +
+	"\raccept_vector\x18\x04 \x01(\bR\facceptVector\"\xa7\x02\n" +
 	"\x13ReadRecordsResponse\x12(\n" +
 	"\x06blocks\x18\x01 \x03(\v2\x10.runnel.v1.BlockR\x06blocks\x12#\n" +
 	"\rnext_iterator\x18\x02 \x01(\tR\fnextIterator\x12#\n" +
@@ -2091,7 +2110,7 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\x10SubscribeRequest\x121\n" +
 	"\x05start\x18\x01 \x01(\v2\x19.runnel.v1.SubscribeStartH\x00R\x05start\x121\n" +
 	"\x05grant\x18\x02 \x01(\v2\x19.runnel.v1.SubscribeGrantH\x00R\x05grantB\t\n" +
-	"\arequest\"\xc8\x02\n" +
+	"\arequest\"\xed\x02\n" +
 	"\x0eSubscribeStart\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12#\n" +
@@ -2102,7 +2121,9 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"maxStaleMs\x12\x1b\n" +
 	"\tstream_id\x18\a \x01(\x04R\bstreamId\x12%\n" +
 	"\x0ereport_expired\x18\b \x01(\bR\rreportExpired\x12+\n" +
-	"\x11accept_compressed\x18\t \x01(\bR\x10acceptCompressed\"w\n" +
+	"\x11accept_compressed\x18\t \x01(\bR\x10acceptCompressed\x12#\n" +
+	"\raccept_vector\x18\n" +
+	" \x01(\bR\facceptVector\"w\n" +
 	"\x11SubscribeConsumer\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06holder\x18\x02 \x01(\tR\x06holder\x12\x18\n" +

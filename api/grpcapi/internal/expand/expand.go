@@ -92,6 +92,9 @@ func (b *Batch) parseGroup(message []byte) error {
 	if err == nil && claimed != g.bytes {
 		err = fmt.Errorf("the sizes add up to %d bytes, but the frames claim %d", g.bytes, claimed)
 	}
+	if err == nil && frames.Contains(g.frames, frames.Vector) {
+		err = fmt.Errorf("puts cannot use the codec %s", frames.Vector)
+	}
 	b.groups = append(b.groups, g)
 	return err
 }

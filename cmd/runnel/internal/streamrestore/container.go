@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/core/packdict"
 	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -55,11 +56,16 @@ func scanPiece(ctx context.Context, from backup.Place, p backup.Piece, id stream
 			if row.IsPack() {
 				pack = row.First
 			}
+			var unreadable error
 			err = shardlog.EachBlock(row, v, func(k key.BlockKey, b stream.Block) {
-				if failed == nil {
+				if failed != nil || unreadable != nil {
+					return
+				}
+				if b, unreadable = packdict.Resolve(b, v); unreadable == nil {
 					failed = each(k.Shard.Index, pack, b)
 				}
 			})
+			err = errors.Join(err, unreadable)
 		}
 		if err != nil {
 			return damaged("%w", err)

@@ -197,7 +197,7 @@ func (r *reader) start(ctx context.Context) (err error) {
 	}
 	r.send(&mirrorv1.ReadRequest{Stream: r.of.name, Identity: r.of.identity, Count: r.behind <= 0, Start: &mirrorv1.ReadStart{
 		Shard: r.shard.Index, CreatedSec: r.shard.CreatedSec, Next: uint64(r.next), UnreadSinceMs: r.unreadSinceMs,
-		Process: r.process, LastPosition: uint64(r.last.Position), LastArrivedMs: r.last.ArrivedMs,
+		Process: r.process, LastPosition: uint64(r.last.Position), LastArrivedMs: r.last.ArrivedMs, AcceptVector: true,
 	}})
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/mem"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/lib/bufpool"
 	mirrorv1 "github.com/runnel-io/runnel/proto/mirror/v1"
@@ -148,6 +149,9 @@ func (c *cursor) read(ctx context.Context, credit int, withCount bool) (*mirrorv
 }
 
 func (c *cursor) readPart(ctx context.Context, at broker.Place, unreadSinceMs int64, maxBytes int) (broker.Part, error) {
+	if c.first.GetStart().GetAcceptVector() {
+		ctx = compression.AcceptVector(ctx)
+	}
 	part, err := c.broker.ReadStored(ctx, at, unreadSinceMs, maxBytes)
 	switch createdSec := c.first.GetStart().GetCreatedSec(); {
 	case err != nil:

@@ -1,0 +1,90 @@
+package coalesce
+
+import "time"
+
+// An entry costs the replicas as much CPU time as about a hundred records, whatever it holds, and larger
+// entries compress better. So the proposer may linger: it lets batches wait for further calls.
+//
+// Lingering pays only if calls keep arriving meanwhile. Callers that each wait for their response stop arriving
+// once all of them are queued, and every further moment lowers their rate. The proposer therefore judges each
+// wait by its second half. If no call came in it, lingering stops, and is tried again less and less often.
+const (
+	// maxLinger is the longest wait of any call.
+	maxLinger = 30 * time.Millisecond
+	// A call may wait lingerPerShard for each shard after its first. A call that spreads over many shards comes
+	// from a producer that batches, and makes small blocks, for which the fixed costs weigh most.
+	lingerPerShard = 1500 * time.Microsecond
+	// A call of at least largeCallBytes may wait for lingerCommits mean commit times, which grow with the load.
+	largeCallBytes = 16 << 10
+	lingerCommits  = 3
+
+	// After waits in vain, the pauses are 0, firstPause, and then four times longer each, up to maxPause.
+	firstPause = 100 * time.Millisecond
+	maxPause   = 10 * time.Second
+
+	// companyLasts is how long the proposer remembers that calls overlapped. Those of a lone caller never do.
+	companyLasts = 10 * time.Second
+
+	commitsAveraged = 8
+)
+
+// linger decides how long the queued calls wait. The coalescer's lock guards it.
+type linger struct {
+	meanCommit time.Duration
+
+	// These describe the calls that arrived since the last entry. deadline is zero if there are none.
+	first, last, deadline time.Time
+	held                  bool // an entry could have been proposed, but has waited
+
+	company time.Time // when a call last arrived while another was unanswered
+	resume  time.Time // the end of the pause
+	pause   time.Duration
+}
+
+// arrived notes a call with records of so many bytes and shards. If others is set, some call is unanswered.
+func (l *linger) arrived(now time.Time, bytes int64, shards int, others bool) {
+	allowed := time.Duration(shards-1) * lingerPerShard
+	if bytes >= largeCallBytes {
+		allowed = max(allowed, lingerCommits*l.meanCommit)
+	}
+	due := now.Add(min(allowed, maxLinger))
+	if l.deadline.IsZero() {
+		l.first, l.deadline = now, due
+	} else if due.Before(l.deadline) {
+		l.deadline = due
+	}
+	if l.last = now; others {
+		l.company = now
+	}
+}
+
+// hurry ends the wait, for a call that must not be held up.
+func (l *linger) hurry(now time.Time) { l.first, l.last, l.deadline, l.held = now, now, now, false }
+
+// remaining returns how much longer an entry that is not full should wait.
+func (l *linger) remaining(now time.Time) time.Duration {
+	if !now.Before(l.deadline) || now.Before(l.resume) || now.Sub(l.company) > companyLasts {
+		return 0
+	}
+	l.held = true
+	return l.deadline.Sub(now)
+}
+
+// proposed judges the wait that an entry has ended. Calls that did not fit into it keep the deadline.
+func (l *linger) proposed(now time.Time, tookAll bool) {
+	switch {
+	case !l.held:
+	case l.last.Sub(l.first) > now.Sub(l.first)/2:
+		l.pause = 0
+	default:
+		l.resume = now.Add(l.pause)
+		l.pause = min(max(4*l.pause, firstPause), maxPause)
+	}
+	if l.held = false; tookAll {
+		l.deadline = time.Time{}
+	}
+}
+
+func (l *linger) committed(took time.Duration) {
+	l.meanCommit += (took - l.meanCommit) / commitsAveraged
+}
