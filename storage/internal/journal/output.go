@@ -12,31 +12,36 @@ import (
 	"github.com/runnel-io/runnel/storage/internal/iobuf"
 )
 
-// A sync that grows a file must also write the file system's metadata, which can double the latency
-// of a small commit. While syncs carry less than smallSyncBytes on average, the file is therefore
-// grown ahead of the records, with zeros. Larger syncs gain less than writing twice would cost.
+// A sync that grows a file must also write the file system's metadata. On ext4 with a journal, that
+// is 24 KiB and a second flush of the disk, or 12 KiB and the flush if the blocks were allocated
+// before. A sync that overwrites needs neither. The file is therefore grown ahead of the records,
+// depending on the average size of a sync.
 const (
-	smallSyncBytes = 32 << 10
-	zeroAheadBytes = 512 << 10
+	// Below smallSyncBytes, writing zeros first costs less than the metadata would.
+	smallSyncBytes = 12 << 10
+	// Below largeSyncBytes, blocks are allocated ahead. From there on, the metadata matters little.
+	largeSyncBytes = 64 << 10
+	aheadBytes     = 512 << 10
 	syncsAveraged  = 16
 )
 
 var zeros = sync.OnceValue(func() []byte {
-	buf, _ := iobuf.New(zeroAheadBytes) // kept until the process ends
+	buf, _ := iobuf.New(aheadBytes) // kept until the process ends
 	return buf
 })
 
 // output writes chunks to files. One goroutine uses it at a time.
 type output struct {
-	cfg      Config
-	file     vfs.File
-	size     int64 // of file, with padding and zeros; kept only for aligned writes
-	dirty    bool  // file has unsynced writes
-	meanSync int64 // moving average of the bytes per sync
+	cfg       Config
+	file      vfs.File
+	filled    int64 // the part of file that has been written, with padding and zeros; kept only for aligned writes
+	allocated int64 // the end of the blocks that were allocated ahead
+	dirty     bool  // file has unsynced writes
+	meanSync  int64 // moving average of the bytes per sync
 }
 
-// newOutput starts with a high average, so that a store with few commits writes no zeros.
-func newOutput(cfg Config) output { return output{cfg: cfg, meanSync: 4 * smallSyncBytes} }
+// newOutput starts with a high average, so that a store with few commits grows no file ahead.
+func newOutput(cfg Config) output { return output{cfg: cfg, meanSync: 4 * largeSyncBytes} }
 
 // commit writes and syncs chunks that hold size bytes of new records.
 func (o *output) commit(chunks []*chunk, size int64) error {
@@ -76,7 +81,7 @@ func (o *output) startFile(number uint32, header []byte) error {
 	if err != nil {
 		return err
 	}
-	o.file, o.size = file, 0
+	o.file, o.filled, o.allocated = file, 0, 0
 	if err := o.write(append(heapBuffer(pageBytes)[:0], header...), 0, 0); err != nil {
 		return err
 	}
@@ -103,18 +108,26 @@ func (o *output) write(buf []byte, offset int64, written int) error {
 	if _, err := o.file.WriteAt(padded, offset); err != nil {
 		return err
 	}
-	end := offset + int64(len(padded))
-	if end <= o.size {
+	return o.growAhead(offset + int64(len(padded)))
+}
+
+// growAhead prepares the part of the file that follows a write.
+func (o *output) growAhead(end int64) error {
+	if end <= o.filled {
 		return nil
 	}
-	o.size = end
-	ahead := min(zeroAheadBytes, int64(o.cfg.FileBytes)-end) &^ (pageBytes - 1)
-	if o.meanSync >= smallSyncBytes || ahead <= 0 {
-		return nil
+	o.filled = end
+	ahead := min(aheadBytes, int64(o.cfg.FileBytes)-end) &^ (pageBytes - 1)
+	switch {
+	case ahead <= 0:
+	case o.meanSync < smallSyncBytes:
+		o.filled += ahead
+		_, err := o.file.WriteAt(zeros()[:ahead], end)
+		return err
+	case o.meanSync < largeSyncBytes && end > o.allocated && allocate(o.file, end, ahead):
+		o.allocated = end + ahead
 	}
-	o.size += ahead
-	_, err := o.file.WriteAt(zeros()[:ahead], end)
-	return err
+	return nil
 }
 
 func (o *output) sync() error {
