@@ -91,6 +91,7 @@ func (e Extent) load(k []byte, b *valueBuffer) (*valueBuffer, error) {
 	err := e.read(b.data, 0)
 	if err == nil && values.Checksum(b.data) != e.ref.Checksum {
 		err = values.Corruption("checksum mismatch")
+		e.s.files.Distrust(e.ref.File)
 	}
 	if _, corrupt := errors.AsType[values.Corruption](err); corrupt && k != nil && e.s.integrity.Repairer() != nil {
 		intact, failure := e.s.integrity.Repairer().RepairValue(k)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/runnel-io/runnel/internal/lib/fault"
@@ -35,6 +36,8 @@ type journalModel struct {
 	store *Store
 	rows  modelRows
 
+	recycled *atomic.Int64
+
 	mu      sync.Mutex
 	cutRNG  *rand.Rand
 	allowed []modelRows // the last durable state, and each one since
@@ -57,9 +60,10 @@ func TestJournalModel(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			rng, points := rand.New(rand.NewPCG(seed, 1)), map[fault.Point]bool{}
 			image, cuts := crashImage{disk: NewCrashableMem(), allowed: []modelRows{{}}}, 0
+			var recycled atomic.Int64
 			mustClose(t, open(t, modelConfig(image.disk)))
 			for range testenv.Size(2, 4) {
-				m := &journalModel{t: t, rng: rng, cutRNG: rand.New(rand.NewPCG(rng.Uint64(), 2)), points: points}
+				m := &journalModel{t: t, rng: rng, cutRNG: rand.New(rand.NewPCG(rng.Uint64(), 2)), points: points, recycled: &recycled}
 				images := m.live(image)
 				for i, image := range images {
 					if !testenv.Race() || i%8 == 0 {
@@ -69,7 +73,10 @@ func TestJournalModel(t *testing.T) {
 				}
 				image = images[len(images)/2+m.cutRNG.IntN(len(images)/2)]
 			}
-			t.Logf("%d power cuts", cuts)
+			t.Logf("%d power cuts; %d files recycled", cuts, recycled.Load())
+			if recycled.Load() == 0 {
+				t.Error("no journal file was recycled")
+			}
 			for _, at := range []fault.Point{
 				fault.JournalWritten, fault.JournalSealed, fault.JournalCreated, fault.JournalCheckpointed,
 				fault.JournalReplayed, fault.JournalPrepared, fault.JournalSwitched,
@@ -85,6 +92,7 @@ func TestJournalModel(t *testing.T) {
 func (m *journalModel) live(from crashImage) []crashImage {
 	m.disk, m.allowed = from.disk, from.allowed
 	cfg := modelConfig(faultfs.Hook(faultfs.LinkUnder(m.disk, &m.mu), func(path string) error { m.cut(path); return nil }))
+	cfg.FS = recycleCounter{cfg.FS, m.recycled}
 	cfg.Fault = func(at fault.Point, _ uint32) { m.cut(string(at)) }
 	m.store = open(m.t, cfg)
 	m.rows = from.match(m.t, m.store)
@@ -93,6 +101,9 @@ func (m *journalModel) live(from crashImage) []crashImage {
 		if step == 3 {
 			m.commit(true)
 			m.must(m.store.RaiseFormat(journalVersion))
+		}
+		if step == 12 {
+			m.recycle()
 		}
 		m.step()
 		crashImage{allowed: []modelRows{m.rows}, where: "no crash"}.match(m.t, m.store)
@@ -157,6 +168,19 @@ func (m *journalModel) step() {
 	default:
 		m.commit(n%2 == 0)
 	}
+}
+
+// recycle fills a journal file with a row that is not a block, frees it, and continues in a spare.
+func (m *journalModel) recycle() {
+	m.must(m.store.RaiseFormat(newestVersion))
+	k, v := string(key.Log(1, 0)), strings.Repeat("spare", 4<<10)
+	m.rows[k] = v
+	m.announce()
+	set(m.t, m.store, true, k, v)
+	m.durable()
+	m.must(m.store.retireJournalFile())
+	m.must(m.store.collector.Drain(m.t.Context()))
+	m.must(m.store.retireJournalFile())
 }
 
 func (m *journalModel) value() []byte {

@@ -22,18 +22,19 @@ type Metrics struct {
 	ReadAmp         int
 	FreeBytesSpared int64 // above the reserve at the last look
 
-	// The following describe the closed journal files and the value files.
+	// The following describe the closed journal files, including spares, and the value files.
 	ValueFiles     uint64
 	ValueBytes     uint64
 	DeadBytes      uint64 // estimated part of ValueBytes that no row refers to
 	RewrittenBytes uint64 // copied to reclaim space
-	ReclaimedBytes uint64 // returned to the file system
+	ReclaimedBytes uint64 // returned to the file system, or kept as a spare
 }
 
 // Metrics is cheap enough for a scrape, not for a request.
 func (s *Store) Metrics() Metrics {
 	m := dbOf(s).Metrics()
 	total, files := m.Total(), s.collector.Stats()
+	spares, spareBytes := s.spareFiles()
 	out := Metrics{
 		WALBytes:        m.WAL.BytesWritten + s.journalBytes(),
 		CompactionDebt:  m.Compact.EstimatedDebt,
@@ -45,9 +46,9 @@ func (s *Store) Metrics() Metrics {
 		ReadAmp:         m.ReadAmp(),
 		TableBytes:      uint64(total.TablesSize), //nolint:gosec // a size
 		FreeBytesSpared: s.reserve.free.Load(),
-		ValueFiles:      files.Files,
-		ValueBytes:      files.Bytes,
-		DeadBytes:       files.DeadBytes,
+		ValueFiles:      files.Files + spares,
+		ValueBytes:      files.Bytes + spareBytes,
+		DeadBytes:       files.DeadBytes + spareBytes,
 		RewrittenBytes:  files.RewrittenBytes,
 		ReclaimedBytes:  files.ReclaimedBytes,
 	}

@@ -20,6 +20,7 @@ type valueState struct {
 	files     *values.Files
 	collector *collector.Collector
 	sweeper   *sweeper.Sweeper
+	spares    spareState
 
 	lastCorrupt atomic.Value // path of the file whose corruption was logged last
 }
@@ -31,6 +32,8 @@ func separated(k []byte, valueLen int) bool { return valueLen >= values.RefSize 
 // openValues runs before Pebble is opened.
 func (s *Store) openValues() {
 	s.files = values.NewFiles(s.disk, s.disk.PathJoin(s.cfg.Dir, journalDir))
+	s.files.RecycleWith(s.recycle)
+	s.spares.added = make(chan struct{}, 1)
 	s.collector = collector.New(collector.Config{
 		Files: s.files, Logger: s.cfg.Logger, Commit: s.commitRows, Floor: s.journalFloor, Retire: s.retireJournalFile,
 		Crowded: s.shortOfSpace, Room: s.roomToReclaim, Missing: s.reportMissing, Pass: s.Pass,
@@ -56,12 +59,14 @@ func (s *Store) startValues() error {
 		return fmt.Errorf("list the value files in %s: %w", s.cfg.Dir, asKnown(err))
 	}
 	s.sweeper.Start(s.db)
+	s.startSpares()
 	return nil
 }
 
 // stopValues runs before the journal and Pebble are closed.
 func (s *Store) stopValues() {
 	s.collector.Stop(s.gone)
+	s.stopSpares()
 	s.sweeper.Stop()
 	s.readers.Drain(s.gone)
 	s.files.Close()

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,10 +31,14 @@ func TestValuesModel(t *testing.T) {
 	testenv.SlowUnderRace(t)
 	passed := map[fault.Point]int{}
 	var cuts, ran uint64
+	var recycled atomic.Int64
 	for seed := range *valueSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				m := &valueModel{t: t, rng: rand.New(rand.NewPCG(seed, 0)), cutRNG: rand.New(rand.NewPCG(seed, 1)), passed: passed}
+				m := &valueModel{t: t, rng: rand.New(rand.NewPCG(seed, 0)), cutRNG: rand.New(rand.NewPCG(seed, 1)), passed: passed, recycled: &recycled}
+				if seed%2 == 1 {
+					m.memtableBytes = 32 << 10 // so that journal files fill, and are recycled
+				}
 				m.open(NewCrashableMem())
 				defer m.close()
 				for range 100 {
@@ -46,7 +51,10 @@ func TestValuesModel(t *testing.T) {
 			})
 		})
 	}
-	t.Logf("%d power cuts; points passed: %v", cuts, passed)
+	t.Logf("%d power cuts; %d files recycled; points passed: %v", cuts, recycled.Load(), passed)
+	if ran == *valueSeeds && ran > 1 && recycled.Load() == 0 {
+		t.Error("no journal file was recycled")
+	}
 	for _, at := range reclaimPoints {
 		if ran == *valueSeeds && passed[at] == 0 {
 			t.Errorf("the power was never cut at %q", at)
@@ -66,6 +74,9 @@ type valueModel struct {
 	states  []blockRows // that a power cut may leave; the last is current
 	readers []modelReader
 
+	memtableBytes int64
+	recycled      *atomic.Int64
+
 	mu      sync.Mutex
 	cutting bool
 	cutRNG  *rand.Rand
@@ -83,18 +94,20 @@ type modelReader struct {
 func (m *valueModel) open(mem *MemFS) {
 	m.mem = mem
 	m.v = openValueStore(m.t, Config{
-		FS: faultfs.Hook(faultfs.LinkUnder(mem, &m.mu), func(path string) error {
+		MemtableBytes: m.memtableBytes,
+		FS: recycleCounter{faultfs.Hook(faultfs.LinkUnder(mem, &m.mu), func(path string) error {
 			if strings.Contains(path, journalDir) || strings.Contains(path, "MANIFEST") {
 				m.cut("")
 			}
 			return nil
-		}),
+		}), m.recycled},
 		Fault: func(at fault.Point, _ uint32) {
 			if slices.Contains(reclaimPoints, at) {
 				m.cut(at)
 			}
 		},
 	})
+	m.v.must(m.v.RaiseFormat(newestVersion))
 	m.states = []blockRows{m.v.read()}
 }
 

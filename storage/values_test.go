@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -33,7 +34,7 @@ func openValueStore(t *testing.T, cfg Config) *valueStore {
 	if cfg.Dir == "" {
 		cfg.Dir = "data"
 	}
-	cfg.MemtableBytes = 256 << 10
+	cfg.MemtableBytes = cmp.Or(cfg.MemtableBytes, 256<<10)
 	cfg.OnCorruption = func(err *CorruptionError) {
 		v.mu.Lock()
 		defer v.mu.Unlock()
@@ -158,6 +159,7 @@ func (v *valueStore) wantNoLeak() {
 	}
 	v.must(v.retireJournalFile())
 	v.drain()
+	v.must(v.expireSpares(true))
 	it, err := v.NewIter(key.Node("values/"), key.Node("values0"))
 	v.must(err)
 	rows, err := readBlockRows(it)

@@ -7,8 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// LinkUnder returns a file system that holds mu during Link and Lock. Callers of a MemFS's CrashClone
-// must hold mu too: both methods take a read lock twice, and deadlock with a clone in between.
+// LinkUnder returns a file system that holds mu during Link, Lock and ReuseForWrite. Callers of a MemFS's
+// CrashClone must hold mu too: these methods take a read lock twice, and deadlock with a clone in between.
 func LinkUnder(fs vfs.FS, mu sync.Locker) vfs.FS { return linkFS{fs, mu} }
 
 type linkFS struct {
@@ -28,4 +28,10 @@ func (l linkFS) Lock(name string) (io.Closer, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.FS.Lock(name)
+}
+
+func (l linkFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.FS.ReuseForWrite(from, to, c)
 }

@@ -151,6 +151,7 @@ func (s *Store) copyOf(k, v []byte) (c damage.Copy, err error) {
 		return damage.Copy{}, err
 	} else if values.Checksum(c.Value) != ref.Checksum {
 		err = values.Corruption("checksum mismatch")
+		s.cfg.Files.Distrust(ref.File)
 	}
 	if err != nil {
 		c.Err = fmt.Errorf("%s: value of %d bytes at offset %d: %w", s.cfg.Files.Path(ref.File), ref.Length, ref.Offset, err)

@@ -3,6 +3,7 @@ package journal
 import (
 	"bytes"
 	"errors"
+	"io/fs"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -32,16 +33,28 @@ var zeros = sync.OnceValue(func() []byte {
 
 // output writes chunks to files. One goroutine uses it at a time.
 type output struct {
-	cfg       Config
+	cfg      Config
+	spares   *spares
+	meanSync int64 // moving average of the bytes per sync
+	activeFile
+}
+
+// activeFile is the file that takes records.
+type activeFile struct {
 	file      vfs.File
-	filled    int64 // the part of file that has been written, with padding and zeros; kept only for aligned writes
+	number    uint32
+	dirty     bool  // it has unsynced writes
+	syncs     int64 // so far
+	end       int64 // of the last write, with its padding
+	filled    int64 // the end of the blocks that have been written, with anything
 	allocated int64 // the end of the blocks that were allocated ahead
-	dirty     bool  // file has unsynced writes
-	meanSync  int64 // moving average of the bytes per sync
+	staleEnd  int64 // the size that it had as a spare, or 0
 }
 
 // newOutput starts with a high average, so that a store with few commits grows no file ahead.
-func newOutput(cfg Config) output { return output{cfg: cfg, meanSync: 4 * largeSyncBytes} }
+func newOutput(cfg Config) output {
+	return output{cfg: cfg, spares: &spares{}, meanSync: 4 * largeSyncBytes}
+}
 
 // commit writes and syncs chunks that hold size bytes of new records.
 func (o *output) commit(chunks []*chunk, size int64) error {
@@ -69,23 +82,22 @@ func (o *output) commit(chunks []*chunk, size int64) error {
 // is durable before its successor exists, and a header is durable before a record follows it.
 func (o *output) startFile(number uint32, header []byte) error {
 	if !planted.On(planted.JournalRotatesUnsynced) {
-		if err := o.sync(); err != nil {
+		if err := o.complete(); err != nil {
 			return err
 		}
+	}
+	if o.cfg.worthKeeping(o.end) && o.end < o.syncs*largeSyncBytes {
+		o.spares.noteUse()
 	}
 	if err := o.close(); err != nil {
 		return err
 	}
 	o.cfg.pass(fault.JournalSealed)
-	file, err := o.cfg.FS.Create(o.cfg.path(number), vfs.WriteCategoryUnspecified)
-	if err != nil {
+	page := append(heapBuffer(pageBytes)[:0], header...)
+	if err := o.open(number, page); err != nil {
 		return err
 	}
-	o.file, o.filled, o.allocated = file, 0, 0
-	if err := o.write(append(heapBuffer(pageBytes)[:0], header...), 0, 0); err != nil {
-		return err
-	}
-	if err := o.sync(); err != nil {
+	if err := o.writeHeader(page); err != nil {
 		return err
 	}
 	o.cfg.pass(fault.JournalCreated)
@@ -95,9 +107,44 @@ func (o *output) startFile(number uint32, header []byte) error {
 	return syncAndClose(o.cfg.FS.OpenDir(o.cfg.Dir))
 }
 
+// open creates a file, or recycles a spare under its name.
+func (o *output) open(number uint32, header []byte) (err error) {
+	files, path := o.cfg.FS, o.cfg.path(number)
+	spare, ok := o.spares.take()
+	if ok {
+		o.activeFile = activeFile{number: number, filled: spare.size, staleEnd: spare.size}
+		// Unlike OpenReadWrite, this fails if the spare is missing, and reports slow operations.
+		o.file, err = files.ReuseForWrite(spare.path, spare.path, vfs.WriteCategoryUnspecified)
+	}
+	if !ok || errors.Is(err, fs.ErrNotExist) {
+		o.activeFile = activeFile{number: number}
+		o.file, err = files.Create(path, vfs.WriteCategoryUnspecified)
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	// Recovery must never find the former header under the new name.
+	if err := o.writeHeader(header); err != nil {
+		return err
+	}
+	if err := o.close(); err != nil {
+		return err
+	}
+	o.file, err = files.ReuseForWrite(spare.path, path, vfs.WriteCategoryUnspecified)
+	return err
+}
+
+func (o *output) writeHeader(header []byte) error {
+	if err := o.write(header, 0, 0); err != nil {
+		return err
+	}
+	return o.sync()
+}
+
 // write puts a chunk's buffer at offset. The file already has its first written bytes.
 func (o *output) write(buf []byte, offset int64, written int) error {
-	o.dirty = true
+	o.dirty, o.end = true, offset+int64(len(buf))
 	if !o.cfg.Aligned {
 		// Unlike WriteAt, a vfs.File's Write may modify its argument, which readers still use.
 		_, err := o.file.Write(bytes.Clone(buf[written:]))
@@ -108,7 +155,8 @@ func (o *output) write(buf []byte, offset int64, written int) error {
 	if _, err := o.file.WriteAt(padded, offset); err != nil {
 		return err
 	}
-	return o.growAhead(offset + int64(len(padded)))
+	o.end = offset + int64(len(padded))
+	return o.growAhead(o.end)
 }
 
 // growAhead prepares the part of the file that follows a write.
@@ -130,11 +178,20 @@ func (o *output) growAhead(end int64) error {
 	return nil
 }
 
+// complete leaves the file durable and without stale bytes.
+func (o *output) complete() error {
+	if err := o.cutStale(); err != nil {
+		return err
+	}
+	return o.sync()
+}
+
 func (o *output) sync() error {
 	if !o.dirty {
 		return nil
 	}
 	o.dirty = false
+	o.syncs++
 	return o.file.SyncData()
 }
 

@@ -69,10 +69,10 @@ func (r *reader) readFileHeader() error {
 	return nil
 }
 
-// blank reports whether only zeros follow the file's header.
-func (r *reader) blank() (bool, error) {
+// blank reports whether the file has only zeros from an offset on.
+func (r *reader) blank(from int64) (bool, error) {
 	blank := true
-	err := r.each(fileHeaderBytes, r.size, func(b []byte) { blank = blank && bytes.Count(b, []byte{0}) == len(b) })
+	err := r.each(from, r.size, func(b []byte) { blank = blank && bytes.Count(b, []byte{0}) == len(b) })
 	return blank, err
 }
 

@@ -75,7 +75,7 @@ func (c Config) lastFile(first uint32) (uint32, error) {
 	err = c.withFile(last, func(r *reader) error {
 		err := r.readFileHeader()
 		if errors.Is(err, errInvalid) {
-			interrupted, err = r.blank()
+			interrupted, err = r.blank(fileHeaderBytes)
 		}
 		return err
 	})

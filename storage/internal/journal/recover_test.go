@@ -87,7 +87,8 @@ func checkValues(t testing.TB, cfg Config, records []appended) {
 }
 
 // TestPowerCuts cuts the power before every file operation, keeping random pages of what was not
-// synced. Each life of the writer ends at a random operation, with a kill or a power cut.
+// synced. Each life of the writer ends at a random operation, with a kill or a power cut. Some
+// files are recycled, and none that has a successor may hold stale bytes.
 func TestPowerCuts(t *testing.T) {
 	testenv.SlowUnderRace(t)
 	for seed := range testenv.Size[uint64](16, 500) {
@@ -124,11 +125,18 @@ func (m *model) powerCut() *vfs.MemFS {
 		m.t.Fatalf("recovered %d of %d durable records: %v", n, m.durable, err)
 	}
 	checkValues(m.t, testConfig(disk), m.records[:n])
+	last, err := testConfig(disk).lastFile(1)
+	must(m.t, err)
+	for file := uint32(1); file < last; file++ {
+		if hasStaleBytes(m.t, testConfig(disk), file) {
+			m.t.Fatalf("file %d of %d has stale bytes", file, last)
+		}
+	}
 	return disk
 }
 
 func (m *model) live() error {
-	operations := m.rng.IntN(30)
+	operations := m.rng.IntN(50)
 	cfg := testConfig(faultfs.Hook(m.disk, func(string) error {
 		m.powerCut()
 		if operations--; operations < 0 {
@@ -149,6 +157,9 @@ func (m *model) live() error {
 	}
 	w.out.meanSync *= m.rng.Int64N(2) // 0 writes zeros ahead
 	for {
+		if err := m.recycle(w); err != nil {
+			return err
+		}
 		value := bytes.Repeat([]byte{byte(1 + m.rng.IntN(255))}, m.rng.IntN(1<<(9+m.rng.IntN(7))))
 		m.records = append(m.records, put(w, value, fmt.Append(nil, m.rng.Uint64())))
 		if m.rng.IntN(2) == 0 {
@@ -158,6 +169,21 @@ func (m *model) live() error {
 			m.durable = len(m.records)
 		}
 	}
+}
+
+// recycle sometimes offers a spare, closes a file early, or cuts its stale bytes.
+func (m *model) recycle(w *Writer) error {
+	switch spares, _, _ := w.Spares(); m.rng.IntN(12) {
+	case 0, 1, 2:
+		if spares == 0 {
+			return offer(m.t, m.disk, w, formerFile(16<<10+m.rng.IntN(32<<10)))
+		}
+	case 3, 4:
+		w.Rotate()
+	case 5:
+		return w.CutStale(true)
+	}
+	return nil
 }
 
 // threeFiles writes three synced records to each of three files.
@@ -237,12 +263,12 @@ func TestPayloadIsNeverARecord(t *testing.T) {
 // A sector that was unreadable during one recovery may be readable during the next.
 func TestCutTailStaysCut(t *testing.T) {
 	cfg, records := threeFiles(t)
-	flip := func() { must(t, faultfs.Flip(cfg.FS, cfg.path(3), int64(records[8].at.Offset()), 1)) }
-	flip()
+	intact := readFile(t, cfg, 3)
+	must(t, faultfs.Flip(cfg.FS, cfg.path(3), int64(records[8].at.Offset()), 1))
 	end, err := Recover(cfg, Start, func([]byte, Position) error { return nil })
 	must(t, err)
 	must(t, create(t, cfg, end).Close())
-	flip()
+	writeFile(t, cfg, 3, intact)
 	if n, err := replayed(t, cfg, records); n != 8 || err != nil {
 		t.Errorf("%d records, want 8: %v", n, err)
 	}

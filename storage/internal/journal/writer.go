@@ -44,7 +44,7 @@ func (c Config) pass(at fault.Point) {
 // is final: nothing is written or synced after it.
 type Writer struct {
 	cfg Config
-	out output // belongs to the goroutine that set busy
+	out output // belongs to the goroutine that set busy, except for its spares
 
 	synced   atomic.Uint64 // the Position before which everything is durable; changes under mu
 	buffered atomic.Int64  // bytes of records in queue
@@ -63,8 +63,13 @@ type Writer struct {
 }
 
 // Create durably starts the file that follows end, which is zero for a new journal and otherwise
-// the result of Recover. Files are never reopened for writing, so a torn tail is never overwritten.
+// the result of Recover. It cuts the file before at end. No record is ever added to that file.
 func Create(cfg Config, end Position) (*Writer, error) {
+	if end != 0 {
+		if err := cfg.cutTail(end); err != nil {
+			return nil, err
+		}
+	}
 	w := &Writer{cfg: cfg, out: newOutput(cfg), end: end, pool: newChunkPool(cfg)}
 	w.idle.L = &w.mu
 	w.Rotate()
@@ -171,17 +176,9 @@ func (w *Writer) syncLocked(upTo Position) error {
 
 // writeQueue makes the queue durable. It releases mu while it waits for the disk.
 func (w *Writer) writeQueue() {
-	w.busy = true
 	w.sealChunk()
 	chunks, end, size := w.queue, w.end, w.buffered.Load()
-	err := func() error {
-		w.mu.Unlock()
-		defer w.mu.Lock()
-		return w.out.commit(chunks, size)
-	}()
-	w.busy, w.err = false, err
-	w.idle.Broadcast()
-	if err != nil {
+	if w.useOutput(func() error { return w.out.commit(chunks, size) }) != nil {
 		return
 	}
 	w.synced.Store(uint64(end))
@@ -190,6 +187,19 @@ func (w *Writer) writeQueue() {
 		w.pool.put(c)
 	}
 	w.queue = slices.Delete(w.queue, 0, len(chunks))
+}
+
+// useOutput runs do without holding mu. The Writer must be neither busy nor failed.
+func (w *Writer) useOutput(do func() error) error {
+	w.busy = true
+	err := func() error {
+		w.mu.Unlock()
+		defer w.mu.Lock()
+		return do()
+	}()
+	w.busy, w.err = false, err
+	w.idle.Broadcast()
+	return err
 }
 
 // ReadBuffered fills p from a record that may not have reached its file. If it returns false, the
@@ -213,11 +223,15 @@ func (w *Writer) ReadBuffered(p []byte, at Position) bool {
 // Appended returns the size of all records appended since Create.
 func (w *Writer) Appended() uint64 { return w.appended.Load() }
 
-// Close syncs the journal and closes its file. No Append may run beside it.
+// Close syncs the journal and closes its file. It leaves no spare and no stale bytes.
+// No Append, Recycle or CutStale may run beside it.
 func (w *Writer) Close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	err := w.syncLocked(w.end)
+	if err == nil && w.err == nil {
+		err = errors.Join(w.useOutput(w.out.complete), w.RemoveSpares(true))
+	}
 	if err == nil {
 		w.err = os.ErrClosed
 	}

@@ -20,15 +20,18 @@ func (f *Files) Check(file uint32, refs []Ref, pace func(bytes int) error) (dama
 		return nil, err
 	}
 	scanner := direct.NewScanner(h.file)
+	defer h.closed()
 	defer func() { err = errors.Join(err, scanner.Close()) }()
 	for _, ref := range refs {
 		at, intact := h.locate(int64(ref.Offset), int(ref.Length))
 		if intact {
-			if intact, err = matches(scanner, at, ref); err != nil {
-				return nil, err
-			}
+			intact, err = matches(scanner, at, ref)
 		}
 		if !intact {
+			f.Distrust(file)
+			if err != nil {
+				return nil, err
+			}
 			damaged = append(damaged, ref)
 		}
 		if err := pace(int(ref.Length)); err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/runnel-io/runnel/internal/lib/planted"
 )
 
-// Recover removes what an interrupted Writer has left, and returns the numbers
-// of all files in ascending order.
+// Recover removes the journal's spares and what an interrupted Writer has left, and returns
+// the numbers of all files in ascending order.
 func (f *Files) Recover() ([]uint32, error) {
 	names, err := f.fs.List(f.dir)
 	if err != nil {
@@ -57,7 +57,7 @@ func (f *Files) Size(file uint32) (int64, error) {
 // Remove removes a file if it exists. A crash may bring it back.
 func (f *Files) Remove(file uint32) error {
 	defer f.forget(file)
-	return errors.Join(f.unlink(file, journalSuffix), f.unlink(file, valueSuffix))
+	return errors.Join(f.removeJournalFile(file), f.unlink(file, valueSuffix))
 }
 
 // dropJournalFile makes the name of a value file durable, and only then removes
@@ -73,7 +73,7 @@ func (f *Files) dropJournalFile(file uint32) error {
 	if err := errors.Join(err, dir.Close()); err != nil {
 		return err
 	}
-	return f.unlink(file, journalSuffix)
+	return f.removeJournalFile(file)
 }
 
 func (f *Files) unlink(file uint32, suffix string) error {

@@ -31,20 +31,25 @@ const ErrMissing = Corruption("the file is missing")
 // Files is a directory of journal files and value files, of which it keeps the
 // most recently read ones open. It is safe for concurrent use.
 type Files struct {
-	fs  vfs.FS
-	dir string
+	fs      vfs.FS
+	dir     string
+	recycle Recycler // may be nil
 
 	mu       sync.RWMutex
 	open     map[uint32]*handle // nil after Close
 	ranges   int                // in the offset maps of open
 	clock    uint64             // advances whenever a file is opened
 	replaced uint64             // advances whenever a file is replaced or removed
+
+	descriptors map[uint32]int // also those that are not in open
+	distrusted  map[uint32]bool
 }
 
 // handle is an open file. It is closed when the cache and all reads have released it.
 type handle struct {
 	file    vfs.File
 	fd      uintptr
+	closed  func()    // must be called after file is closed
 	offsets offsetMap // nil for a journal file
 	users   atomic.Int32
 	used    atomic.Uint64 // Files.clock at the last read
@@ -53,6 +58,7 @@ type handle struct {
 func (h *handle) release() {
 	if h.users.Add(-1) == 0 {
 		_ = h.file.Close() // it was only read
+		h.closed()
 	}
 }
 
@@ -65,7 +71,7 @@ func (h *handle) locate(off int64, n int) (int64, bool) {
 
 // NewFiles returns the files in dir, which need not exist yet.
 func NewFiles(fs vfs.FS, dir string) *Files {
-	return &Files{fs: fs, dir: dir, open: map[uint32]*handle{}}
+	return &Files{fs: fs, dir: dir, open: map[uint32]*handle{}, descriptors: map[uint32]int{}, distrusted: map[uint32]bool{}}
 }
 
 func (f *Files) path(file uint32, suffix string) string {
@@ -92,7 +98,10 @@ func (f *Files) ReadAt(file uint32, p []byte, off int64) error {
 	if !ok {
 		return Corruption("the offset map does not list the value")
 	}
-	return readFull(h.file, p, at)
+	if err = readFull(h.file, p, at); err != nil {
+		f.Distrust(file)
+	}
+	return err
 }
 
 // ReadCached is like ReadAt, but returns false instead of an error or of
@@ -154,9 +163,20 @@ func (f *Files) acquire(file uint32) (*handle, error) {
 	return h, nil
 }
 
-// openFile tries the journal file first. A rewrite removes that only after the
-// value file is in place, so this order always finds one of them.
 func (f *Files) openFile(file uint32) (*handle, error) {
+	f.countOpen(file, 1)
+	h, err := f.openEither(file)
+	if err != nil {
+		f.countOpen(file, -1)
+		return nil, err
+	}
+	h.closed = func() { f.countOpen(file, -1) }
+	return h, nil
+}
+
+// openEither tries the journal file first. A rewrite removes that only after the
+// value file is in place, so this order always finds one of them.
+func (f *Files) openEither(file uint32) (*handle, error) {
 	r, err := f.fs.Open(f.path(file, journalSuffix), vfs.RandomReadsOption)
 	if err == nil {
 		return &handle{file: r, fd: r.Fd()}, nil
