@@ -36,6 +36,8 @@ const (
 	JournalReplaysUnsynced  Bug = "journal-early-replay"   // recovery builds on records that a killed process had not synced
 	JournalTornValues       Bug = "journal-torn-values"    // recovery accepts a last record without checking its values
 	JournalCorruptionAsTail Bug = "journal-flip-as-tail"   // recovery takes any invalid record for the end
+	JournalStaleHeader      Bug = "journal-stale-header"   // a spare gets its new name before its new header
+	JournalStaleTail        Bug = "journal-stale-tail"     // a start after a crash leaves the stale bytes of a recycled file
 )
 
 // Bugs of replication.

@@ -125,8 +125,10 @@ func (o *output) open(number uint32, header []byte) (err error) {
 		return err
 	}
 	// Recovery must never find the former header under the new name.
-	if err := o.writeHeader(header); err != nil {
-		return err
+	if !planted.On(planted.JournalStaleHeader) {
+		if err := o.writeHeader(header); err != nil {
+			return err
+		}
 	}
 	if err := o.close(); err != nil {
 		return err

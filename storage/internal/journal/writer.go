@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/lib/planted"
 )
 
 // maxBufferedBytes is how much may wait in memory before Throttle holds callers up.
@@ -65,7 +66,7 @@ type Writer struct {
 // Create durably starts the file that follows end, which is zero for a new journal and otherwise
 // the result of Recover. It cuts the file before at end. No record is ever added to that file.
 func Create(cfg Config, end Position) (*Writer, error) {
-	if end != 0 {
+	if end != 0 && !planted.On(planted.JournalStaleTail) {
 		if err := cfg.cutTail(end); err != nil {
 			return nil, err
 		}
