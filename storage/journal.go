@@ -89,6 +89,7 @@ func (s *Store) journalConfig() journal.Config {
 		Dir:       s.disk.PathJoin(s.cfg.Dir, journalDir),
 		FileBytes: uint32(fileBytes),
 		Aligned:   s.disk == OSFS(),
+		Roomy:     s.roomToAllocate,
 		Pass:      func(at fault.Point) { s.Pass(at, 0) },
 	}
 }

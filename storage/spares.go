@@ -33,6 +33,12 @@ func (s *Store) recycle(file uint32, unused func() bool) error {
 
 func (s *Store) roomForSpares() bool { return !s.Crowded() && !s.shortOfSpace() }
 
+// roomToAllocate reports whether a whole journal file can be allocated without making space short.
+func (s *Store) roomToAllocate() bool {
+	_, total, spare, err := s.Space()
+	return err == nil && spare > int64(total/20)+maxJournalFileBytes && !s.Crowded()
+}
+
 func (s *Store) startSpares() {
 	s.spares.stop, s.spares.stopped = make(chan struct{}), make(chan struct{})
 	go s.watchSpares()

@@ -5,10 +5,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// allocate extends a file with blocks that read as zeros, without writing them. It reports whether
-// that worked. Unlike vfs.File's Preallocate, it hides no space behind the end of the file.
-func allocate(f vfs.File, offset, length int64) bool {
-	return f.Fd() != vfs.InvalidFd && unix.Fallocate(int(f.Fd()), 0, offset, length) == nil
+// allocate extends a file with blocks that read as zeros, without writing them. Unlike vfs.File's
+// Preallocate, it hides no space behind the end of the file.
+func allocate(f vfs.File, size int64) {
+	_ = unix.Fallocate(int(f.Fd()), 0, 0, size) // after a failure, writes extend the file
 }
 
 // mayBeLinked reports whether a file may have another name, such as in a copy made with cp -l.

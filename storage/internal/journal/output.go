@@ -20,14 +20,15 @@ import (
 const (
 	// Below smallSyncBytes, writing zeros first costs less than the metadata would.
 	smallSyncBytes = 12 << 10
-	// Below largeSyncBytes, blocks are allocated ahead. From there on, the metadata matters little.
+	// Below largeSyncBytes, the whole file is allocated at once. Smaller steps would fragment it, and
+	// each sync would write another block of extents. For larger syncs, the metadata matters little.
 	largeSyncBytes = 64 << 10
-	aheadBytes     = 512 << 10
+	zeroAheadBytes = 512 << 10
 	syncsAveraged  = 16
 )
 
 var zeros = sync.OnceValue(func() []byte {
-	buf, _ := iobuf.New(aheadBytes) // kept until the process ends
+	buf, _ := iobuf.New(zeroAheadBytes) // kept until the process ends
 	return buf
 })
 
@@ -41,19 +42,18 @@ type output struct {
 
 // activeFile is the file that takes records.
 type activeFile struct {
-	file      vfs.File
-	number    uint32
-	dirty     bool  // it has unsynced writes
-	syncs     int64 // so far
-	end       int64 // of the last write, with its padding
-	filled    int64 // the end of the blocks that have been written, with anything
-	allocated int64 // the end of the blocks that were allocated ahead
-	staleEnd  int64 // the size that it had as a spare, or 0
+	file     vfs.File
+	number   uint32
+	dirty    bool  // it has unsynced writes
+	syncs    int64 // so far
+	end      int64 // of the last write, with its padding
+	filled   int64 // the end of the blocks that have been written, with anything
+	staleEnd int64 // the size that it had as a spare or was allocated with, or 0; the unused part is cut
 }
 
-// newOutput starts with a high average, so that a store with few commits grows no file ahead.
+// newOutput starts with a high average, so that a store with few commits writes no zeros.
 func newOutput(cfg Config) output {
-	return output{cfg: cfg, spares: &spares{}, meanSync: 4 * largeSyncBytes}
+	return output{cfg: cfg, spares: &spares{}, meanSync: 4 * smallSyncBytes}
 }
 
 // commit writes and syncs chunks that hold size bytes of new records.
@@ -86,7 +86,8 @@ func (o *output) startFile(number uint32, header []byte) error {
 			return err
 		}
 	}
-	if o.cfg.worthKeeping(o.end) && o.end < o.syncs*largeSyncBytes {
+	manySyncs := o.cfg.worthKeeping(o.end) && o.end < o.syncs*largeSyncBytes
+	if manySyncs {
 		o.spares.noteUse()
 	}
 	if err := o.close(); err != nil {
@@ -99,6 +100,9 @@ func (o *output) startFile(number uint32, header []byte) error {
 	}
 	if err := o.writeHeader(page); err != nil {
 		return err
+	}
+	if manySyncs && o.meanSync >= smallSyncBytes {
+		o.allocateFile()
 	}
 	o.cfg.pass(fault.JournalCreated)
 	if planted.On(planted.JournalNameUnsynced) {
@@ -137,6 +141,14 @@ func (o *output) open(number uint32, header []byte) (err error) {
 	return err
 }
 
+// allocateFile gives a new file its full size, if the disk has room to spare.
+func (o *output) allocateFile() {
+	if o.staleEnd == 0 && o.file.Fd() != vfs.InvalidFd && o.cfg.Roomy != nil && o.cfg.Roomy() {
+		o.staleEnd = int64(o.cfg.FileBytes) // even a failed call may allocate a part
+		allocate(o.file, o.staleEnd)
+	}
+}
+
 func (o *output) writeHeader(header []byte) error {
 	if err := o.write(header, 0, 0); err != nil {
 		return err
@@ -158,26 +170,23 @@ func (o *output) write(buf []byte, offset int64, written int) error {
 		return err
 	}
 	o.end = offset + int64(len(padded))
-	return o.growAhead(o.end)
+	return o.zeroAhead()
 }
 
-// growAhead prepares the part of the file that follows a write.
-func (o *output) growAhead(end int64) error {
+// zeroAhead writes zeros after the last write if syncs are small.
+func (o *output) zeroAhead() error {
+	end := o.end
 	if end <= o.filled {
 		return nil
 	}
 	o.filled = end
-	ahead := min(aheadBytes, int64(o.cfg.FileBytes)-end) &^ (pageBytes - 1)
-	switch {
-	case ahead <= 0:
-	case o.meanSync < smallSyncBytes:
-		o.filled += ahead
-		_, err := o.file.WriteAt(zeros()[:ahead], end)
-		return err
-	case o.meanSync < largeSyncBytes && end > o.allocated && allocate(o.file, end, ahead):
-		o.allocated = end + ahead
+	ahead := min(zeroAheadBytes, int64(o.cfg.FileBytes)-end) &^ (pageBytes - 1)
+	if o.meanSync >= smallSyncBytes || ahead <= 0 {
+		return nil
 	}
-	return nil
+	o.filled += ahead
+	_, err := o.file.WriteAt(zeros()[:ahead], end)
+	return err
 }
 
 // complete leaves the file durable and without stale bytes.

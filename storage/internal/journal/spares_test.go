@@ -97,17 +97,14 @@ func TestBytesWrittenPerByteAppended(t *testing.T) {
 		{1300, true, 4.2, 0},
 		{8 << 10, false, 2.55, 16},
 		{8 << 10, true, 1.52, 0},
-		{16 << 10, false, 1.27, 8},
+		{16 << 10, false, 1.27, 1},
 		{16 << 10, true, 1.27, 0},
 	} {
 		t.Run(fmt.Sprintf("%d bytes, recycled=%t", c.syncBytes, c.recycled), func(t *testing.T) {
 			disk := &countingFS{FS: vfs.Default}
-			w := create(t, Config{FS: disk, Dir: t.TempDir(), FileBytes: fileBytes, Aligned: true}, 0)
-			if !allocate(w.out.file, 0, pageBytes) {
-				t.Skip("the file system cannot allocate ahead")
-			}
+			w := create(t, Config{FS: disk, Dir: t.TempDir(), FileBytes: fileBytes, Aligned: true, Roomy: func() bool { return true }}, 0)
 			value := make([]byte, c.syncBytes)
-			for range 8 * syncsAveraged {
+			for w.End().Offset() < fileBytes/2 {
 				must(t, w.Sync(put(w, value, nil).end))
 			}
 			if c.recycled {
@@ -123,6 +120,35 @@ func TestBytesWrittenPerByteAppended(t *testing.T) {
 			}
 			must(t, w.Close())
 		})
+	}
+}
+
+func TestAllocatedSpaceIsReturned(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux allocates ahead")
+	}
+	for _, event := range []string{"no room", "rotation", "stop", "kill"} {
+		cfg := Config{FS: &countingFS{FS: vfs.Default}, Dir: t.TempDir(), FileBytes: 1 << 20, Aligned: true}
+		cfg.Roomy = func() bool { return event != "no room" }
+		w := create(t, cfg, 0)
+		for w.End().File() == 1 {
+			must(t, w.Sync(put(w, make([]byte, 2*smallSyncBytes), nil).end))
+		}
+		end := w.End()
+		if size := len(readFile(t, cfg, 2)); (size == int(cfg.FileBytes)) != cfg.Roomy() {
+			t.Errorf("%s: the second file starts with %d bytes", event, size)
+		}
+		switch event {
+		case "rotation":
+			w.Rotate()
+		case "kill":
+			must(t, w.out.close())
+			w = create(t, cfg, end)
+		}
+		must(t, w.Close())
+		if size := len(readFile(t, cfg, 2)); size > roundUp(int(end.Offset()), pageBytes) {
+			t.Errorf("%s: the file keeps %d bytes for %d of records", event, size, end.Offset())
+		}
 	}
 }
 

@@ -38,13 +38,15 @@ func (o *output) cutStale() error {
 	return cut(o.file, o.cfg.path(o.number), o.end, staleEnd)
 }
 
-// cutTail durably removes what follows the last record of a journal, unless it is only zeros.
+// cutTail durably removes what follows the last record of a journal, unless it is only a few zeros.
 // After a crash, nothing tells whether the file was recycled.
 func (c Config) cutTail(end Position) error {
 	path, from := c.path(end.File()), int64(end.Offset())
 	return c.withFile(end.File(), func(r *reader) error {
-		if blank, err := r.blank(from); blank && err == nil { // an unreadable tail is cut too
-			return nil
+		if r.size-from <= zeroAheadBytes+pageBytes {
+			if blank, err := r.blank(from); blank && err == nil { // an unreadable tail is cut too
+				return nil
+			}
 		}
 		if mayBeLinked(r.file) { // the other name may belong to a running store, which has written more since
 			return nil

@@ -25,6 +25,8 @@ type Config struct {
 	FileBytes uint32
 	// Aligned makes every write cover whole pages of an aligned buffer, as O_DIRECT requires.
 	Aligned bool
+	// Roomy, if set, reports whether the disk has room to allocate a whole file ahead.
+	Roomy func() bool
 	// Pass, if set, is called at each fault point.
 	Pass func(fault.Point)
 }

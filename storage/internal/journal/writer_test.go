@@ -106,7 +106,7 @@ func TestOnlySmallSyncsWriteZerosAhead(t *testing.T) {
 	for size, want := range map[int]bool{1 << 10: true, smallSyncBytes: false} {
 		cfg := Config{FS: vfs.NewMem(), Dir: "/", FileBytes: 4 << 20, Aligned: true}
 		w := create(t, cfg, 0)
-		for range 4 * syncsAveraged {
+		for range 2 * syncsAveraged {
 			must(t, w.Sync(put(w, make([]byte, size), nil).end))
 		}
 		if ahead := len(readFile(t, cfg, 1)) - int(w.End().Offset()); ahead > pageBytes != want {
