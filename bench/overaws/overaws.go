@@ -14,6 +14,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"strings"
@@ -29,7 +30,7 @@ import (
 
 // Config is where the service is and how it is spoken to.
 type Config struct {
-	Endpoint  string // http://127.0.0.1:4567
+	Endpoint  string // http://127.0.0.1:4567, or several URLs with commas, of which each request takes a random one
 	Encoding  string // json or cbor
 	HTTP2     bool
 	HTTP2Push bool        // for subscriptions at least, as AWS has it
@@ -42,24 +43,47 @@ type Config struct {
 // Service is a node, a cluster, or another thing that speaks the protocol.
 type Service struct {
 	cfg    Config
-	url    *url.URL
+	nodes  []*node
 	codec  codec
 	http   *http.Transport
 	pushes *http.Transport // of subscriptions: who reads does not share a connection with who puts
 	bodies sync.Pool       // requests whose bodies may be used again: the pauses of the load's own garbage would be measured
-	lines  *lines          // nil: http does everything
 	keys   aws.Credentials
 	signer *v4.Signer
 }
 
-// New makes a service. It does not connect.
-func New(cfg Config) (*Service, error) {
-	u, err := url.Parse(cfg.Endpoint)
+// node is one endpoint of a service.
+type node struct {
+	url   *url.URL
+	lines *lines // nil if the service's transport sends all requests
+}
+
+func newNode(endpoint string, http2 bool) (*node, error) {
+	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" {
-		return nil, fmt.Errorf("%q is not a URL like http://127.0.0.1:4567", cfg.Endpoint)
+		return nil, fmt.Errorf("%q is not a URL like http://127.0.0.1:4567", endpoint)
 	}
 	u.Path = "/"
-	s := &Service{cfg: cfg, url: u, signer: v4.NewSigner()}
+	n := &node{url: u}
+	if !http2 && u.Scheme == "http" {
+		n.lines = &lines{addr: u.Host}
+		if u.Port() == "" {
+			n.lines.addr += ":80"
+		}
+	}
+	return n, nil
+}
+
+// New makes a service. It does not connect.
+func New(cfg Config) (*Service, error) {
+	s := &Service{cfg: cfg, signer: v4.NewSigner()}
+	for endpoint := range strings.SplitSeq(cfg.Endpoint, ",") {
+		n, err := newNode(endpoint, cfg.HTTP2)
+		if err != nil {
+			return nil, err
+		}
+		s.nodes = append(s.nodes, n)
+	}
 	var known bool
 	if s.codec, known = codecs[cfg.Encoding]; !known {
 		return nil, fmt.Errorf("unknown encoding %q; use json or cbor", cfg.Encoding)
@@ -77,12 +101,6 @@ func New(cfg Config) (*Service, error) {
 	s.pushes = &http.Transport{
 		Protocols: protocols(cfg.HTTP2 || cfg.HTTP2Push), TLSClientConfig: cfg.TLS.Clone(), DisableCompression: true, ReadBufferSize: 64 << 10,
 	}
-	if !cfg.HTTP2 && u.Scheme == "http" {
-		s.lines = &lines{addr: u.Host}
-		if u.Port() == "" {
-			s.lines.addr += ":80"
-		}
-	}
 	return s, nil
 }
 
@@ -96,8 +114,10 @@ func protocols(http2 bool) *http.Protocols {
 
 // Close closes connections that are not in use.
 func (s *Service) Close() error {
-	if s.lines != nil {
-		s.lines.close()
+	for _, n := range s.nodes {
+		if n.lines != nil {
+			n.lines.close()
+		}
 	}
 	s.http.CloseIdleConnections()
 	s.pushes.CloseIdleConnections()
@@ -106,6 +126,7 @@ func (s *Service) Close() error {
 
 // request is one that can be sent again and again.
 type request struct {
+	to     *node // chosen before signing, because the signature covers the host
 	body   []byte
 	hash   string
 	header http.Header
@@ -118,7 +139,7 @@ const signedFor = 4 * time.Minute
 
 func (s *Service) request(operation string, body []byte) *request {
 	sum := sha256.Sum256(body)
-	return &request{body: body, hash: hex.EncodeToString(sum[:]), header: http.Header{
+	return &request{to: s.nodes[rand.IntN(len(s.nodes))], body: body, hash: hex.EncodeToString(sum[:]), header: http.Header{
 		"Content-Type": {s.codec.media},
 		"X-Amz-Target": {"Kinesis_20131202." + operation},
 	}}
@@ -135,13 +156,13 @@ func (s *Service) sign(ctx context.Context, r *request) error {
 		return err
 	}
 	r.signed = now
-	return r.ready(s.url.Host)
+	return r.ready(r.to.url.Host)
 }
 
 func (s *Service) plain(r *request) *http.Request {
-	u := *s.url // the signer writes to it
+	u := *r.to.url // the signer writes to it
 	return &http.Request{
-		Method: http.MethodPost, URL: &u, Host: s.url.Host, Header: r.header, ContentLength: int64(len(r.body)),
+		Method: http.MethodPost, URL: &u, Host: u.Host, Header: r.header, ContentLength: int64(len(r.body)),
 		Body: io.NopCloser(bytes.NewReader(r.body)),
 	}
 }
@@ -198,7 +219,7 @@ func (s *Service) refusal(resp *http.Response, body []byte) error {
 
 // call sends a request and reads the whole answer.
 func (s *Service) call(ctx context.Context, r *request) ([]byte, error) {
-	if s.lines == nil {
+	if r.to.lines == nil {
 		resp, err := s.send(ctx, s.http, r)
 		if err != nil {
 			return nil, err
@@ -210,7 +231,7 @@ func (s *Service) call(ctx context.Context, r *request) ([]byte, error) {
 	if err := s.sign(ctx, r); err != nil {
 		return nil, err
 	}
-	resp, body, err := s.lines.call(ctx, r)
+	resp, body, err := r.to.lines.call(ctx, r)
 	switch {
 	case err != nil:
 		return nil, unanswered(err)
