@@ -12,6 +12,8 @@ type contender struct {
 	variant variant
 	loads   []load
 	more    []load // left out by -quick; choose adds them to loads
+
+	baseline bool // it runs only with -baseline
 }
 
 func (c contender) runsAny(loads ...load) bool {
@@ -23,6 +25,12 @@ const (
 	runnelOnce   = "Runnel, 3 nodes, producer" // each record once, as Kafka's idempotent producer
 	runnelSmall  = "Runnel, 3 nodes, compressing producer"
 	runnelStrict = "Runnel, 3 nodes, strict auth"
+	runnelQuotas = "Runnel, 3 nodes, quotas"
+	runnelFar    = "Runnel, 3 nodes, delayed"
+	runnelNear   = "Runnel, 3 nodes, zero delay" // pays for the same proxies and intercepted syncs
+	baseThree    = "Baseline, 3 nodes"
+	baseStrict   = "Baseline, 3 nodes, strict auth"
+	baseQuotas   = "Baseline, 3 nodes, quotas"
 	runnelOne    = "Runnel, 1 node"
 	runnelPolled = "Runnel, 1 node, polling"
 	bareLoop     = "bare loop, 3 files" // no contender: it follows Runnel and writes entries as large
@@ -35,7 +43,14 @@ const (
 	connect      = "Benthos"
 )
 
+// The matched loads give Runnel what Kafka has in batch-json.
+const (
+	matchedPartitions = replicas
+	matchedInFlight   = 50_000 // records; the default of franz-go
+)
+
 var (
+	lone       = load{name: "lone", what: "single puts of 1 KiB, one caller", callers: 1, batch: 1, size: 1 << 10}
 	single     = load{name: "single", what: "single puts of 1 KiB, 256 callers", callers: 256, batch: 1, size: 1 << 10}
 	batch      = load{name: "batch", what: "1 KiB records through each system's batch API, 16 callers", callers: 16, batch: 500, size: 1 << 10}
 	batchJSON  = load{name: "batch-json", what: "JSON events through each system's batch API, 16 callers", callers: 16, batch: 500, events: true}
@@ -47,6 +62,38 @@ var (
 	putRecordsJSON = load{
 		name: "put-records-json", what: "PutRecords of 500 JSON events, 16 callers, AWS protocol",
 		callers: 16, batch: 500, events: true, aws: true,
+	}
+	batchDense = load{
+		name: "batch-dense", what: "dense JSON events through each system's batch API, 16 callers",
+		callers: 16, batch: 500, events: true, dense: true,
+	}
+	waitingJSON = load{
+		name: "waiting-json", what: "100 callers that each wait for a batch of 500 JSON events, 3 shards or partitions",
+		callers: matchedInFlight / 500, batch: 500, events: true, matched: true,
+	}
+	bufferedJSON = load{
+		name: "buffered-json", what: "a deduplicating producer that buffers 50,000 JSON events, 3 shards or partitions",
+		callers: 16, batch: 500, events: true, matched: true, buffered: true,
+	}
+	delayedJSON = load{
+		name: "delayed-json", what: "batch-json with and without delays between the nodes and in each sync",
+		callers: 16, batch: 500, events: true, delayed: true,
+	}
+	usual = load{
+		name: "usual-200", what: "puts of 100 JSON events at a fixed rate, 200 shards or partitions that are all read; signed PutRecords and GetRecords to any node",
+		callers: 64, batch: 100, events: true, aws: true, paced: true, polledShards: 200,
+	}
+	usualWide = load{
+		name: "usual-1000", what: "usual-200 with 1,000 shards or partitions",
+		callers: 64, batch: 100, events: true, aws: true, paced: true, polledShards: 1000,
+	}
+	usualDense = load{
+		name: "usual-200-dense", what: "usual-200 with dense JSON events",
+		callers: 64, batch: 100, events: true, dense: true, aws: true, paced: true, polledShards: 200,
+	}
+	emptyPolls = load{
+		name: "empty-polls", what: "the pollers of usual-1000 without puts; each GetRecords call counts as a record",
+		callers: 64, batch: 100, events: true, aws: true, paced: true, polledShards: 1000, onlyPolls: true,
 	}
 	fanOut = load{
 		name: "fanout", what: "new JSON events delivered to 20 subscribers of 8 shards, 8 partitions or one stream; puts of 100, 32 callers",
@@ -106,19 +153,26 @@ var (
 // starts, so loads that are compared with each other share a suite. Kafka's suites are adjacent, so that it starts once.
 var suites = [][]load{
 	{batchJSON, putRecordsJSON, batch, putRecords, getRecords},
-	{single, large},
+	{waitingJSON, bufferedJSON, batchDense},
+	{single, lone, large},
 	{fanOut, fanOutLatency, fanOutLight},
 	{replayJSON, replayWideJSON, replay, replayWide},
+	{usual, usualWide, usualDense, emptyPolls},
+	{delayedJSON},
 	{queue10, queue100, queueLatency},
 	{toFiles, rows},
 }
 
-// contenders returns the systems in the order of the tables. program is Runnel's; the others are
-// below dir, where install.sh has put them. JetStream gets its batches in the way of nats.
-func contenders(program, dir string, nats natsWay) []contender {
+// contenders returns the systems in the order of the tables.
+func (o options) contenders() []contender {
 	var (
+		program, dir, nats = o.runnel, o.peers, natsWay(o.nats)
+
 		three    = &runnel{program: program, nodes: replicas}
 		strict   = &runnel{program: program, nodes: replicas, strict: true}
+		limited  = &runnel{program: program, nodes: replicas, strict: true, quotas: true}
+		far      = &runnel{program: program, nodes: replicas, delays: &o.delays}
+		near     = &runnel{program: program, nodes: replicas, delays: &delays{}}
 		one      = &runnel{program: program, nodes: 1}
 		brokers  = &kafka{jars: filepath.Join(dir, "kafka"), partitions: replicas}
 		jet      = &jetStream{program: filepath.Join(dir, "nats-server"), way: nats}
@@ -128,13 +182,27 @@ func contenders(program, dir string, nats natsWay) []contender {
 		live          = []load{batchJSON, batch, single, fanOut, fanOutLatency, fanOutLight}
 		liveAndReplay = append(slices.Clone(live), replayJSON)
 		replays       = []load{replayJSON, replayWideJSON, replay, replayWide}
+		polled        = []load{usual, usualWide, usualDense, emptyPolls}
 	)
 	return []contender{
-		{name: runnelThree, system: three, loads: liveAndReplay, more: []load{large, replayWideJSON, replay, replayWide, queue10, queue100, queueLatency}},
-		{name: runnelOnce, system: three, variant: variant{produces: true}, loads: []load{batchJSON, fanOut}, more: []load{batch}},
+		{name: runnelThree, system: three, loads: liveAndReplay, more: []load{
+			waitingJSON, batchDense, lone, large, replayWideJSON, replay, replayWide, queue10, queue100, queueLatency,
+		}},
+		{name: runnelOnce, system: three, variant: variant{produces: true}, loads: []load{batchJSON, fanOut}, more: []load{batch, bufferedJSON, batchDense}},
 		{name: runnelSmall, system: three, variant: variant{produces: true, compresses: true}, loads: []load{batchJSON}},
 		{name: runnelStrict, system: strict, loads: []load{putRecordsJSON, putRecords}},
-		{name: kafkaDefault, system: brokers, loads: liveAndReplay, more: []load{large, replayWideJSON, replay, replayWide}},
+		{name: runnelQuotas, system: limited, more: polled},
+		{name: runnelFar, system: far, more: []load{delayedJSON}},
+		{name: runnelNear, system: near, more: []load{delayedJSON}},
+		{
+			name: baseThree, system: &runnel{program: o.baseline, nodes: replicas}, baseline: true,
+			loads: []load{batchJSON, batch, single}, more: []load{waitingJSON, batchDense, lone},
+		},
+		{name: baseStrict, system: &runnel{program: o.baseline, nodes: replicas, strict: true}, baseline: true, loads: []load{putRecordsJSON, putRecords}},
+		{name: baseQuotas, system: &runnel{program: o.baseline, nodes: replicas, strict: true, quotas: true}, baseline: true, more: polled},
+		{name: kafkaDefault, system: brokers, loads: liveAndReplay, more: []load{
+			waitingJSON, bufferedJSON, batchDense, large, replayWideJSON, replay, replayWide, usual, usualWide, usualDense,
+		}},
 		{name: jetDefault, system: jet, loads: live, more: []load{large, replayJSON, replay}},
 		{name: kafkaSyncing, system: brokers, variant: variant{flushes: true}, loads: []load{batchJSON}, more: besideBareLoop},
 		{name: jetSyncing, system: jetSync, loads: []load{batchJSON}, more: []load{batch, single, large, queue10, queue100}},

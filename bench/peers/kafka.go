@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -118,6 +117,9 @@ func (k *kafka) open(ctx context.Context, name string, l load) (topic, error) {
 	if l.waits() {
 		options = append(options, kgo.ProducerLinger(0))
 	}
+	if l.matched {
+		options = append(options, kgo.MaxBufferedRecords(matchedInFlight))
+	}
 	c, err := kgo.NewClient(options...)
 	if err != nil {
 		return nil, err
@@ -126,12 +128,12 @@ func (k *kafka) open(ctx context.Context, name string, l load) (topic, error) {
 	if l.flushes {
 		config = map[string]*string{"flush.messages": kadm.StringPtr("1")}
 	}
-	if _, err := kadm.NewClient(c).CreateTopic(ctx, int32(cmp.Or(l.partitions, k.partitions)), replicas, config, name); err != nil {
+	if _, err := kadm.NewClient(c).CreateTopic(ctx, int32(l.partitionsOr(k.partitions)), replicas, config, name); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("create %s: %w", name, err)
 	}
 	// A client that finds a partition without a leader may wait for seconds before it asks again.
-	t := &kafkaTopic{client: c, seeds: k.seeds, name: name, waits: l.waits()}
+	t := &kafkaTopic{client: c, seeds: k.seeds, name: name, waits: l.waits() || l.awaitsBatches()}
 	if err := k.servers.Await(ctx, time.Minute, t.ready); err != nil {
 		return nil, errors.Join(err, t.drop(ctx))
 	}
@@ -161,17 +163,25 @@ func (t *kafkaTopic) ready(ctx context.Context) error {
 func (t *kafkaTopic) Writer(context.Context, int) (harness.Writer, error) { return t, nil }
 
 func (t *kafkaTopic) Put(ctx context.Context, records []client.Record) error {
+	if t.waits {
+		return t.putAndWait(ctx, records)
+	}
 	for _, r := range records {
-		one := &kgo.Record{Key: []byte(r.PartitionKey), Value: r.Data}
-		if t.waits {
-			if err := t.client.ProduceSync(ctx, one).FirstErr(); err != nil {
-				return err
-			}
-			continue
-		}
-		t.client.Produce(ctx, one, t.answered)
+		t.client.Produce(ctx, kafkaRecord(r), t.answered)
 	}
 	return nil
+}
+
+func (t *kafkaTopic) putAndWait(ctx context.Context, records []client.Record) error {
+	all := make([]*kgo.Record, len(records))
+	for i, r := range records {
+		all[i] = kafkaRecord(r)
+	}
+	return t.client.ProduceSync(ctx, all...).FirstErr()
+}
+
+func kafkaRecord(r client.Record) *kgo.Record {
+	return &kgo.Record{Key: []byte(r.PartitionKey), Value: r.Data}
 }
 
 func (t *kafkaTopic) answered(_ *kgo.Record, err error) { t.failed.note(err) }

@@ -50,7 +50,7 @@ func (k *kinesalite) ready(ctx context.Context) error {
 }
 
 func (k *kinesalite) open(ctx context.Context, name string, _ load) (topic, error) {
-	return openKinesis(ctx, []endpoint{{addr: k.addr}}, name)
+	return openKinesis(ctx, []endpoint{{addr: k.addr}}, name, shards)
 }
 
 // endpoint is a server of the AWS protocol, and the key to sign with. Without a key, a dummy is used.
@@ -91,7 +91,7 @@ type kinesisStream struct {
 	name      string
 }
 
-func openKinesis(ctx context.Context, endpoints []endpoint, name string) (topic, error) {
+func openKinesis(ctx context.Context, endpoints []endpoint, name string, shards int) (topic, error) {
 	ctx, cancel := context.WithTimeout(ctx, 90*time.Second)
 	defer cancel()
 	return &kinesisStream{endpoints, name}, withService(endpoints[0], func(c *overaws.Service) error { return c.Create(ctx, name, shards) })

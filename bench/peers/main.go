@@ -27,6 +27,10 @@ type options struct {
 	nats, profiles     string
 	warmMax            time.Duration
 	fanOutRate         uint
+	baseline           string
+	usualRate          uint
+	pollEvery          time.Duration
+	delays             delays
 }
 
 // quickDefaults are the flags that -quick stands for.
@@ -35,15 +39,20 @@ var quickDefaults = []string{"-rounds=3", "-warm=1s", "-length=3s", "-fill=700"}
 func parseOptions(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
 	flags.StringVar(&o.runnel, "runnel", "bin/runnel", "`PATH` of the runnel binary to measure")
+	flags.StringVar(&o.baseline, "baseline", "", "`PATH` of another runnel binary, such as a release, which runs as the systems named Baseline")
 	flags.StringVar(&o.peers, "peers", "bin/peers", "`DIR` where install.sh installed the other systems")
 	flags.StringVar(&o.dir, "dir", "bin", "`DIR` for temporary data, on the disk to measure")
 	flags.StringVar(&o.loads, "only", "", "comma-separated `LOADS` to run (default all): "+strings.Join(loadNames(), ", ")+"; put-records includes get-records")
 	flags.StringVar(&o.systems, "systems", "", "semicolon-separated `NAMES` of the systems to run (default all): "+strings.Join(systemNames(), "; "))
 	flags.IntVar(&o.rounds, "rounds", 5, "`COUNT` of rounds, each of which runs every system once; 0 only prints the samples in -results")
-	flags.DurationVar(&o.length, "length", 5*time.Second, "`DURATION` of each measurement; delivery to files runs three times as long")
+	flags.DurationVar(&o.length, "length", 5*time.Second, "`DURATION` of each measurement; delivery to files and the usual workload run three times as long")
 	flags.DurationVar(&o.warm, "warm", 3*time.Second, "minimum `DURATION` of each warm-up, which lasts until the rate stops rising and JIT compilers are quiet; Kafka and kinesalite have a longer minimum in their first round")
 	flags.DurationVar(&o.warmMax, "warm-max", 2*time.Minute, "maximum `DURATION` of each warm-up; overrides every minimum; Kafka gets a third of it for each load after its first")
 	flags.UintVar(&o.fanOutRate, "fanout-rate", 0, "`RECORDS` to put per second in fanout-latency and fanout-light (default half of a rate that the fanout load measures)")
+	flags.UintVar(&o.usualRate, "usual-rate", 5000, "`RECORDS` to offer per second in the usual workload")
+	flags.DurationVar(&o.pollEvery, "poll-every", time.Second, "`DURATION` between two polls of a shard in the usual workload and in empty-polls")
+	flags.DurationVar(&o.delays.network, "network-delay", time.Millisecond, "`DURATION` that delayed-json adds between two nodes, in each direction")
+	flags.DurationVar(&o.delays.sync, "sync-delay", 2*time.Millisecond, "`DURATION` that delayed-json adds to each sync")
 	flags.StringVar(&o.profiles, "profiles", "", "save CPU profiles of Runnel's nodes and of this client below `DIR`, for each measurement of Runnel; profiling lowers the rates")
 	flags.StringVar(&o.results, "results", "", "JSON `FILE` to add the samples to; its existing samples are included in the tables")
 	flags.StringVar(&o.markdown, "markdown", "", "also write the results to `FILE` as Markdown")
@@ -67,6 +76,12 @@ func (o options) validate() error {
 		return fmt.Errorf("-fill must be at least 1, not %d", o.fill)
 	case o.length <= 0:
 		return fmt.Errorf("-length must be positive, not %v", o.length)
+	case o.usualRate == 0 || o.pollEvery <= 0:
+		return errors.New("-usual-rate and -poll-every must be positive")
+	case o.delays.network < 0 || o.delays.sync < 0:
+		return errors.New("-network-delay and -sync-delay must not be negative")
+	case o.baseline == "" && slices.ContainsFunc(o.contenders(), func(c contender) bool { return c.baseline && slices.Contains(split(o.systems, ";"), c.name) }):
+		return errors.New("-systems names a baseline: set -baseline to its binary")
 	case paced && o.fanOutRate == 0 && !slices.Contains(loads, fanOut.name):
 		return errors.New("measuring fan-out latency needs a rate: add fanout to -only, or set -fanout-rate")
 	case !slices.Contains([]natsWay{asynchronously, fastIngest, atomically}, natsWay(o.nats)):
@@ -101,7 +116,7 @@ func loadNames() (names []string) {
 }
 
 func systemNames() (names []string) {
-	for _, c := range contenders("", "", "") {
+	for _, c := range (options{}).contenders() {
 		names = append(names, c.name)
 	}
 	return names
@@ -142,7 +157,7 @@ func (o options) measure(ctx context.Context, r *results) (err error) {
 	}
 	turns := &rounds{
 		systems: chosen, dir: o.dir, profiles: o.profiles, warm: o.warm, warmMax: o.warmMax, length: o.length,
-		fill: int64(o.fill) * 1e6, fanOutRate: float64(o.fanOutRate),
+		fill: int64(o.fill) * 1e6, fanOutRate: float64(o.fanOutRate), usualRate: float64(o.usualRate), pollEvery: o.pollEvery,
 	}
 	err = turns.run(ctx, first, o.rounds)
 	r.Samples = append(r.Samples, turns.samples...)
@@ -154,7 +169,10 @@ func (o options) choose() (chosen []contender) {
 	named := func(list, separator, name string) bool {
 		return list == "" || slices.Contains(strings.Split(list, separator), name)
 	}
-	for _, c := range contenders(o.runnel, o.peers, natsWay(o.nats)) {
+	for _, c := range o.contenders() {
+		if c.baseline && o.baseline == "" {
+			continue
+		}
 		if !o.quick {
 			c.loads = slices.Concat(c.loads, c.more)
 		}

@@ -22,9 +22,17 @@ func (s sample) serverMicros() float64 { return s.CPU * 1e6 / float64(s.Records)
 
 func (s sample) clientMicros() float64 { return s.LoadCPU * 1e6 / float64(s.Records) }
 
-func (s sample) writtenPerByte() float64 { return float64(s.Written) / float64(s.Bytes) }
+func (s sample) writtenPerByte() float64 { return s.perByte(s.Written) }
 
-func (s sample) readPerByte() float64 { return float64(s.Read) / float64(s.Bytes) }
+func (s sample) readPerByte() float64 { return s.perByte(s.Read) }
+
+// perByte returns 0 for a load without data, such as empty polls.
+func (s sample) perByte(bytes int64) float64 {
+	if s.Bytes == 0 {
+		return 0
+	}
+	return float64(bytes) / float64(s.Bytes)
+}
 
 // samplesOf are those of a system under a load, by round.
 func samplesOf(all []sample, load, system string) map[int]sample {

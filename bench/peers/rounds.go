@@ -22,6 +22,8 @@ type rounds struct {
 	length        time.Duration // of a measurement
 	fill          int64         // bytes that a replay reads, and the largest backlog of a queue
 	fanOutRate    float64       // records put per second when fan-out latency is measured; 0 means half load
+	usualRate     float64       // records offered per second in the usual workload
+	pollEvery     time.Duration // for each shard of the usual workload
 
 	running map[system]*cluster
 	samples []sample
@@ -109,6 +111,9 @@ func (r *rounds) stop(s system) error {
 	}
 	delete(r.running, s)
 	c.servers.Kill()
+	if d, ok := s.(delayer); ok {
+		d.stopDelays()
+	}
 	return os.RemoveAll(c.dataDir)
 }
 

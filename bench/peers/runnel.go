@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/bench/internal/delay"
 	"github.com/runnel-io/runnel/bench/internal/harness"
 	"github.com/runnel-io/runnel/client"
 )
@@ -20,6 +20,8 @@ type runnel struct {
 	program string
 	nodes   int
 	strict  bool // the nodes verify signatures; only for loads that use the AWS protocol
+	quotas  bool
+	delays  *delays // nil: the nodes reach each other and their disks directly
 
 	running *harness.Runnel
 	key     client.NewKey // set if strict
@@ -30,7 +32,15 @@ func (r *runnel) setup(v variant) string {
 	if err != nil {
 		return err.Error()
 	}
-	setup := fmt.Sprintf("%s; quotas off, %d shards", strings.TrimSpace(string(out)), shards)
+	setup := strings.TrimSpace(string(out))
+	if r.quotas {
+		setup += "; quotas on"
+	} else {
+		setup += fmt.Sprintf("; quotas off, %d shards", shards)
+	}
+	if r.delays != nil {
+		setup += fmt.Sprintf("; proxies add %v in each direction between nodes, and a seccomp filter adds %v to each sync", r.delays.network, r.delays.sync)
+	}
 	if r.strict {
 		setup += "; --auth strict, and each node rejected a wrong secret key"
 	}
@@ -47,7 +57,10 @@ func (r *runnel) setup(v variant) string {
 }
 
 func (r *runnel) start(ctx context.Context, dir string) (harness.Servers, error) {
-	r.running = &harness.Runnel{Program: r.program, Dir: dir, Nodes: r.nodes}
+	r.running = &harness.Runnel{Program: r.program, Dir: dir, Nodes: r.nodes, Quotas: r.quotas}
+	if r.delays != nil {
+		r.running.Network, r.running.Disk = &delay.Network{Delay: r.delays.network}, &delay.Disk{Delay: r.delays.sync}
+	}
 	if r.strict {
 		r.running.Flags = []string{"--auth", "strict"}
 	}
@@ -96,7 +109,7 @@ const runnelConnections = 2 // to each node
 
 func (r *runnel) open(ctx context.Context, name string, l load) (topic, error) {
 	if l.aws {
-		return openKinesis(ctx, r.endpoints(), name)
+		return openKinesis(ctx, r.endpoints(), name, l.partitionsOr(shards))
 	}
 	options := []client.Option{client.WithConnections(runnelConnections)}
 	if l.compresses {
@@ -113,14 +126,14 @@ func (r *runnel) open(ctx context.Context, name string, l load) (topic, error) {
 	if l.polls {
 		s.mode = harness.Poll
 	}
-	if err := s.Create(ctx, cmp.Or(l.partitions, shards)); err != nil {
+	if err := s.Create(ctx, l.partitionsOr(shards)); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	if l.queues() {
 		return openRunnelQueue(ctx, s)
 	}
 	if l.produces {
-		return newProducerStream(s)
+		return newProducerStream(s, l)
 	}
 	return s, nil
 }

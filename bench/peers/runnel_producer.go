@@ -16,8 +16,12 @@ type producerStream struct {
 	failed   firstError
 }
 
-func newProducerStream(s *runnelStream) (topic, error) {
-	p, err := producer.New(s.Client, s.Name, producer.Config{})
+func newProducerStream(s *runnelStream, l load) (topic, error) {
+	var cfg producer.Config
+	if l.matched {
+		cfg.BufferRecords = matchedInFlight
+	}
+	p, err := producer.New(s.Client, s.Name, cfg)
 	if err != nil {
 		return nil, errors.Join(err, s.Client.Close())
 	}

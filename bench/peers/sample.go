@@ -29,6 +29,15 @@ type sample struct {
 	Read    int64   `json:"readBytes"`            // from the disk
 	Entry   int     `json:"entryBytes,omitempty"` // the mean size of Runnel's log entries, which the bare loop writes too
 
+	Offered     float64 `json:"offeredRate,omitempty"`    // records per second of the usual workload
+	ReadP50     float64 `json:"readP50Seconds,omitempty"` // from its scheduled puts to its readers
+	ReadP99     float64 `json:"readP99Seconds,omitempty"`
+	Rejected    int64   `json:"rejectedRecords,omitempty"`
+	FailedPolls int64   `json:"failedPolls,omitempty"`
+
+	NetworkDelay float64 `json:"networkDelaySeconds,omitempty"` // the mean that was really added
+	SyncDelay    float64 `json:"syncDelaySeconds,omitempty"`
+
 	WarmUp float64   `json:"warmUpSeconds,omitempty"`
 	Capped bool      `json:"warmUpCapped,omitempty"`
 	Steps  []float64 `json:"warmUpSteps,omitempty"` // records per second; at a fixed rate, 1 / median latency
@@ -51,7 +60,8 @@ func (s sample) summary(l load) string {
 	if s.P99 > 0 {
 		text += fmt.Sprintf(", p99 %.1f ms", s.P99*1e3)
 	}
-	return text + fmt.Sprintf(", CPU µs per record %.2f (servers) + %.2f (client), warm-up %.0f s", s.serverMicros(), s.clientMicros(), s.WarmUp)
+	return text + fmt.Sprintf(", CPU µs per record %.2f (servers) + %.2f (client), %.2f disk bytes per byte, warm-up %.0f s",
+		s.serverMicros(), s.clientMicros(), s.writtenPerByte(), s.WarmUp)
 }
 
 // account measures do. It charges the servers with what they use until they have nothing left to write.
@@ -73,7 +83,9 @@ func (t *turn) account(ctx context.Context, l load, do func() (harness.Outcome, 
 	}
 	ownBefore, idleBefore, errBefore := t.otherCPU()
 	compiled := t.servers.CompilerCPU()
+	noteDelays := t.watchDelays()
 	o, err := do()
+	network, sync := noteDelays()
 	compiled = t.servers.CompilerCPU() - compiled
 	ownAfter, idleAfter, errAfter := t.otherCPU()
 	if err := errors.Join(err, errBefore, errAfter, saveProfiles(), t.settle(ctx)); err != nil {
@@ -82,7 +94,7 @@ func (t *turn) account(ctx context.Context, l load, do func() (harness.Outcome, 
 	after, logAfter, err := t.usage(ctx)
 	s, used := newSample(o, l, t.name, t.round), after.Since(before)
 	s.CPU, s.LoadCPU, s.IdleCPU = used.CPU.Seconds(), (ownAfter - ownBefore).Seconds(), (idleAfter - idleBefore).Seconds()
-	s.JITCPU = compiled.Seconds()
+	s.JITCPU, s.NetworkDelay, s.SyncDelay = compiled.Seconds(), network.Seconds(), sync.Seconds()
 	s.Read, s.Written = used.Read, max(0, used.Written-used.Canceled+logAfter.unflushed-logBefore.unflushed)
 	s.WarmUp, s.Capped, s.Steps = t.warmUp.Took.Seconds(), t.warmUp.Capped, t.warmUpSteps
 	if entries := logAfter.entries - logBefore.entries; entries > 0 {

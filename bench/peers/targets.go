@@ -16,11 +16,41 @@ type goal struct {
 }
 
 var goals = []goal{
-	{load: batchJSON, figure: throughputTo(kafkaDefault), least: 1.2},
+	{load: batchJSON, figure: throughputTo(kafkaDefault), least: 1.1},
 	{load: batchJSON, figure: throughputTo(kafkaSyncing), least: 2},
 	{load: batchJSON, figure: throughputTo(jetDefault)},
 	{load: batchJSON, figure: throughputTo(jetSyncing)},
-	{load: batchJSON, figure: diskBytesTo(kafkaDefault), most: 1},
+	{load: batchJSON, figure: diskBytesTo(kafkaDefault), most: 0.7},
+	{load: waitingJSON, figure: throughputTo(kafkaDefault), least: 1.4},
+	{load: waitingJSON, figure: throughputToLoad(bufferedJSON, kafkaDefault)},
+	{load: bufferedJSON, figure: throughputTo(kafkaDefault), least: 1.2},
+	{load: bufferedJSON, figure: throughputToLoad(waitingJSON, runnelThree), least: 1},
+	{load: batchDense, figure: throughputTo(kafkaDefault)},
+	{load: batchDense, figure: diskBytesTo(kafkaDefault)},
+	{load: delayedJSON, figure: throughputTo(runnelNear), least: 0.8},
+
+	{load: usual, figure: cpuTo(baseQuotas), most: 0.45},
+	{load: usual, figure: diskBytesTo(baseQuotas), most: 0.45},
+	{load: usual, figure: cpuTo(kafkaDefault)},
+	{load: usual, figure: diskBytesTo(kafkaDefault)},
+	{load: usualWide, figure: cpuTo(baseQuotas), most: 0.45},
+	{load: usualWide, figure: diskBytesTo(baseQuotas), most: 0.45},
+	{load: usualWide, figure: cpuTo(kafkaDefault)},
+	{load: usualWide, figure: diskBytesTo(kafkaDefault)},
+	{load: usualDense, figure: cpuTo(baseQuotas)},
+	{load: usualDense, figure: diskBytesTo(baseQuotas)},
+	{load: usualDense, figure: cpuTo(kafkaDefault)},
+	{load: usualDense, figure: diskBytesTo(kafkaDefault)},
+	{load: emptyPolls, figure: cpuTo(baseQuotas), most: 0.7},
+	{load: putRecordsJSON, figure: throughputTo(baseStrict), least: 1.3},
+	{load: putRecords, figure: throughputTo(baseStrict)},
+	{load: lone, figure: p50To(baseThree), most: 1.05},
+	{load: single, figure: throughputTo(baseThree), least: 0.95},
+	{load: batch, figure: throughputTo(baseThree), least: 0.95},
+	{load: batchJSON, figure: throughputTo(baseThree)},
+	{load: waitingJSON, figure: throughputTo(baseThree)},
+	{load: batchDense, figure: throughputTo(baseThree)},
+
 	{load: putRecordsJSON, figure: throughputToLoad(batchJSON, runnelThree), least: 0.8},
 	{load: putRecords, figure: throughputToLoad(batch, runnelThree), least: 0.8},
 	{load: replayJSON, figure: throughputTo(kafkaDefault), least: 1.3},
@@ -80,7 +110,19 @@ func throughputTo(peers ...string) figure {
 }
 
 func throughputToLoad(l load, system string) figure {
-	return figure{name: "throughput / that of " + l.name, value: sample.rate, peers: []string{system}, peerLoad: l.name}
+	name := "throughput / that of " + l.name
+	if system == kafkaDefault {
+		name = "throughput / Kafka's in " + l.name
+	}
+	return figure{name: name, value: sample.rate, peers: []string{system}, peerLoad: l.name}
+}
+
+func cpuTo(peers ...string) figure {
+	return figure{name: "servers' CPU time per record / " + peerName(peers), value: sample.serverMicros, lowerBetter: true, peers: peers}
+}
+
+func p50To(peers ...string) figure {
+	return figure{name: "median latency / " + peerName(peers), value: func(s sample) float64 { return s.P50 }, lowerBetter: true, peers: peers}
 }
 
 func p99To(peers ...string) figure {

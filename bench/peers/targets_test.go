@@ -28,7 +28,7 @@ func TestTargetsCompareWithTheBetterPeerAndWithOtherLoads(t *testing.T) {
 	}
 	want := []string{
 		"batch-json: throughput / Kafka, defaults: 2.00 yes",
-		"batch-json: disk bytes / Kafka, defaults: 0.75 yes",
+		"batch-json: disk bytes / Kafka, defaults: 0.75 no",
 		"put-records-json: throughput / that of batch-json: 0.50 no",
 		"fanout: throughput / the better peer: 2.00 yes",
 		"fanout-light: p99 latency / the better peer: 1.50 no",
@@ -42,12 +42,12 @@ func TestTargetsCompareWithTheBetterPeerAndWithOtherLoads(t *testing.T) {
 func TestAFullRunMeasuresEveryGoal(t *testing.T) {
 	var all []sample
 	add := func(l load, system string) {
-		all = append(all, sample{Load: l.name, System: system, Bytes: 1, Written: 1, Seconds: 1, P99: 1})
+		all = append(all, sample{Load: l.name, System: system, Records: 1, Bytes: 1, Written: 1, CPU: 1, Seconds: 1, P50: 1, P99: 1})
 	}
 	for _, l := range besideBareLoop {
 		add(l, bareLoop)
 	}
-	for _, c := range (options{}).choose() {
+	for _, c := range (options{baseline: "old"}).choose() {
 		for _, l := range slices.Concat(suites...) {
 			if c.runsAny(l) || l == getRecords && c.runsAny(putRecords) {
 				add(l, c.name)
@@ -100,11 +100,14 @@ func TestAServerMustAcceptOnlyTheRightKey(t *testing.T) {
 
 func TestBadFlagsAreRejected(t *testing.T) {
 	for arg, want := range map[string]string{
-		"-only=batch,bach":     `unknown name "bach"`,
-		"-systems=Kafka":       `unknown name "Kafka"`,
-		"-only=fanout-latency": "needs a rate",
-		"-nats=slow":           "-nats must be",
-		"-length=0":            "-length must be",
+		"-only=batch,bach":      `unknown name "bach"`,
+		"-systems=Kafka":        `unknown name "Kafka"`,
+		"-only=fanout-latency":  "needs a rate",
+		"-nats=slow":            "-nats must be",
+		"-usual-rate=0":         "must be positive",
+		"-sync-delay=-1ms":      "must not be negative",
+		"-systems=" + baseThree: "set -baseline",
+		"-length=0":             "-length must be",
 	} {
 		if _, err := parseOptions([]string{arg}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got error %v, want %q", arg, err, want)

@@ -28,6 +28,8 @@ func (t *turn) take(ctx context.Context, l load) ([]sample, error) {
 	defer cancel()
 	l.variant = t.variant
 	switch {
+	case l.polled():
+		return t.usual(ctx, l)
 	case l.queues():
 		return t.work(ctx, l)
 	case l.fansOut():

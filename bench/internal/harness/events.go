@@ -1,6 +1,7 @@
 package harness
 
 import (
+	_ "embed"
 	"encoding/binary"
 	"encoding/hex"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/recordgen"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // An event begins with its ID, a UUID. The first eight digits stand for the record's number, and the
@@ -29,8 +31,22 @@ const (
 	eventUsers   = 100_000
 )
 
-var eventPool = sync.OnceValue(func() [][]byte {
-	template, state, random := recordgen.Events(), recordgen.NewState(1), rand.New(rand.NewPCG(1, 1))
+//go:embed dense.json.tmpl
+var denseText string
+
+var (
+	eventPool = sync.OnceValue(func() [][]byte { return generate(recordgen.Events()) })
+	densePool = sync.OnceValue(func() [][]byte {
+		template, err := recordgen.Parse(denseText, recordgen.JSON, stream.DefaultMaxRecordBytes)
+		if err != nil {
+			panic("harness: the template of dense events is invalid: " + err.Error())
+		}
+		return generate(template)
+	})
+)
+
+func generate(template *recordgen.Template) [][]byte {
+	state, random := recordgen.NewState(1), rand.New(rand.NewPCG(1, 1))
 	state.Time = time.Date(2026, time.January, 1, 12, 0, 0, 0, time.UTC)
 	const usualBytes = 600
 	pool, text := make([][]byte, pooledEvents), make([]byte, 0, pooledEvents*usualBytes)
@@ -42,13 +58,18 @@ var eventPool = sync.OnceValue(func() [][]byte {
 		pool[i] = text[begin:]
 	}
 	return pool
-})
+}
 
 // Events returns a source of the JSON events of "runnel bench --events". They have about 530 bytes,
 // and Snappy makes a batch of them 3.5 to 4.2 times smaller. The source copies them in turn
 // from a pool that is generated once, and gives each a new ID.
-func Events() *Source {
-	pool := eventPool()
+func Events() *Source { return fromPool(eventPool()) }
+
+// DenseEvents is like Events, with records of about the same size that consist mostly of IDs, hashes and
+// free text. Snappy only halves a batch of them.
+func DenseEvents() *Source { return fromPool(densePool()) }
+
+func fromPool(pool [][]byte) *Source {
 	return &Source{fill: func(records []client.Record, first uint64) {
 		size := 0
 		for i := range records {

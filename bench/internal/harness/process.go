@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/runnel-io/runnel/bench/internal/delay"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
@@ -27,6 +28,7 @@ type Command struct {
 	Args    []string
 	Dir     string            // the working directory, which is created
 	Files   map[string]string // written into Dir first, by name
+	Disk    *delay.Disk       // if set, it delays the syncs of a server
 }
 
 func (c Command) prepare(ctx context.Context) (cmd *exec.Cmd, err error) {
@@ -74,7 +76,12 @@ func launch(c Command) (*process, error) {
 	}
 	p := &process{cmd: cmd, exited: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = &p.log, &p.log
-	if err := cmd.Start(); err != nil {
+	if c.Disk != nil {
+		err = c.Disk.Start(cmd)
+	} else {
+		err = cmd.Start()
+	}
+	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", c.Program, err)
 	}
 	go func() {

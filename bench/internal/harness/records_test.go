@@ -42,6 +42,22 @@ func TestEventsCompressModerately(t *testing.T) {
 	}
 }
 
+func TestDenseEventsCompressToAboutHalf(t *testing.T) {
+	const count = 500
+	plain := joined(DenseEvents(), 1, count)
+	share := float64(len(snappy.Encode(nil, plain))) / float64(len(plain))
+	t.Logf("events of %d bytes shrink to %.2f with Snappy", len(plain)/count, share)
+	if share < 0.47 || share > 0.58 {
+		t.Errorf("Snappy shrinks the events to %.2f", share)
+	}
+	now := time.Now().Truncate(time.Microsecond)
+	for _, r := range DenseEvents().Take(count) {
+		if stamp(r.Data, now); !json.Valid(r.Data) || Age(r.Data, now) != 0 {
+			t.Fatalf("invalid JSON or a wrong stamp: %s", r.Data)
+		}
+	}
+}
+
 func TestEventsStayDistinctWhenThePoolRepeats(t *testing.T) {
 	src := Events()
 	first := src.Take(1)[0].Data

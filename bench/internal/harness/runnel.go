@@ -11,42 +11,53 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/bench/internal/delay"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testkit/freeport"
 )
 
-// Runnel is one "runnel dev" process or a cluster of "runnel server" processes, with quotas off.
+// Runnel is one "runnel dev" process or a cluster of "runnel server" processes.
 type Runnel struct {
 	Program string
 	Dir     string // holds a folder for each node
 	Nodes   int
+	Quotas  bool     // the Kinesis quotas apply
 	Flags   []string // further flags of every node
+
+	// Network and Disk, if set, delay the traffic between the nodes of a cluster, and their syncs.
+	Network *delay.Network
+	Disk    *delay.Disk
 
 	// Start sets the rest. The addresses are host:port, one for each node.
 	Servers
 	GRPC, HTTP, Admin []string
-	peers             []string
+	peers, advertised []string
 }
 
 // Start launches the nodes, and waits until they are ready and their groups are balanced. After Stop,
 // it starts them again with the same data and addresses.
 func (r *Runnel) Start(ctx context.Context) (err error) {
 	if r.peers == nil {
-		for _, addrs := range []*[]string{&r.GRPC, &r.HTTP, &r.Admin, &r.peers} {
-			if *addrs, err = freeport.Addrs(r.Nodes); err != nil {
-				return err
-			}
+		if err := r.chooseAddresses(); err != nil {
+			return err
 		}
+	}
+	quotas := "off"
+	if r.Quotas {
+		quotas = "on"
 	}
 	commands := make([]Command, r.Nodes)
 	for i := range commands {
 		args := []string{"dev"}
 		if r.Nodes > 1 {
-			args = []string{"server", "--peer", r.peers[i], "--join", strings.Join(r.peers, ","), "--bootstrap-expect", strconv.Itoa(r.Nodes)}
+			args = []string{
+				"server", "--peer", r.peers[i], "--advertise-peer", r.advertised[i],
+				"--join", strings.Join(r.advertised, ","), "--bootstrap-expect", strconv.Itoa(r.Nodes),
+			}
 		}
 		args = append(args, "--data-dir", "data", "--grpc", r.GRPC[i], "--http", r.HTTP[i], "--admin", r.Admin[i],
-			"--quotas", "off", "--shard-limit", "100000", "--pprof=on", "--log-level", "warn")
-		commands[i] = Command{Program: r.Program, Args: append(args, r.Flags...), Dir: filepath.Dir(r.DataDir(i))}
+			"--quotas", quotas, "--shard-limit", "100000", "--pprof=on", "--log-level", "warn")
+		commands[i] = Command{Program: r.Program, Args: append(args, r.Flags...), Dir: filepath.Dir(r.DataDir(i)), Disk: r.Disk}
 	}
 	if r.Servers, err = Start(ctx, r.ready, commands...); err != nil || r.Nodes == 1 {
 		return err
@@ -55,6 +66,23 @@ func (r *Runnel) Start(ctx context.Context) (err error) {
 		r.Kill()
 	}
 	return err
+}
+
+func (r *Runnel) chooseAddresses() (err error) {
+	for _, addrs := range []*[]string{&r.GRPC, &r.HTTP, &r.Admin, &r.peers} {
+		if *addrs, err = freeport.Addrs(r.Nodes); err != nil {
+			return err
+		}
+	}
+	for _, addr := range r.peers {
+		if r.Network != nil {
+			if addr, err = r.Network.Proxy(addr); err != nil {
+				return err
+			}
+		}
+		r.advertised = append(r.advertised, addr)
+	}
+	return nil
 }
 
 // DataDir returns the data directory of a node. Nodes are numbered from 0.
