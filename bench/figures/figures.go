@@ -209,8 +209,11 @@ func (r *Report) circumstances() string {
 
 // ruledOut lists what a check without violations has shown not to happen. Queues promise no order.
 func (r *Report) ruledOut() string {
-	if r.Load == "queue" {
+	switch r.Load {
+	case "queue":
 		return "lost, changed, in flight twice or delivered after its acknowledgement"
+	case "usual": // it compares only sequence numbers
+		return "lost or read twice"
 	}
 	return "lost, changed, moved, reordered or duplicated"
 }

@@ -53,7 +53,7 @@ func services(t *testing.T) map[string]scenario.Service {
 // Every load, over every protocol, on a real node.
 func TestOnANode(t *testing.T) {
 	for protocol, service := range services(t) {
-		for _, name := range []string{"produce", "consume", "fanout", "mixed", "queue", "verify", "soak"} {
+		for _, name := range []string{"produce", "consume", "fanout", "mixed", "usual", "queue", "verify", "soak"} {
 			t.Run(name+" "+protocol, func(t *testing.T) { runOn(t, name, service) })
 		}
 	}
@@ -108,7 +108,7 @@ func runOn(t *testing.T, name string, service scenario.Service) {
 		t.Fatal(err)
 	}
 	batch := 1
-	if name == "mixed" || name == "verify" {
+	if name == "mixed" || name == "usual" || name == "verify" {
 		batch = 5
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

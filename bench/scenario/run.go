@@ -43,6 +43,8 @@ func TraitsOf(name string, cfg Config) Traits {
 	switch name {
 	case "verify", "soak": // their records have no stamps, and they read back instead of draining
 		t.ReadLatency, t.Lag, t.ReadFailures, t.Pollers = false, false, true, 1
+	case "usual":
+		t.ReadFailures, t.Pollers = true, 1
 	case "queue":
 		t.ReadFailures = true
 	case "consume", "mixed", "fanout":

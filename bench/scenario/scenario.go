@@ -71,7 +71,7 @@ type Config struct {
 
 	Readers int           // of each shard, or of the queue; for group, its members
 	Push    bool          // they subscribe
-	Idle    time.Duration // how long they rest when there is nothing new, if they ask
+	Idle    time.Duration // how long they rest when there is nothing new, if they ask; for usual, the interval between polls
 	Fill    int64         // bytes that are put first into a stream of its own that is only read
 
 	ReceiveBatch int // the most records in one receive from a queue
@@ -98,6 +98,7 @@ var scenarios = map[string]scenario{
 	"consume":  {run: (*Run).consume, reads: true},
 	"fanout":   {run: bySource((*Run).together, (*Run).followCustom), puts: true, reads: true},
 	"mixed":    {run: bySource((*Run).together, (*Run).followCustom), puts: true, reads: true},
+	"usual":    {run: (*Run).usual, puts: true, reads: true},
 	"group":    {run: (*Run).group, puts: true, reads: true, native: true},
 	"delivery": {run: (*Run).delivery, puts: true, reads: true, native: true},
 	"queue":    {run: (*Run).queue, puts: true, reads: true, ownPayloads: true},
@@ -128,6 +129,9 @@ func New(name string, cfg Config) (*Run, error) {
 	}
 	if name == "group" && cfg.Readers < 1 || name == "delivery" && cfg.Delivery.Buckets == nil {
 		return nil, errors.New("the group scenario requires at least one reader, and the delivery scenario requires Delivery.Buckets")
+	}
+	if name == "usual" && cfg.Idle <= 0 {
+		return nil, errors.New("the usual scenario requires a positive Idle, which is the interval between its polls")
 	}
 	if name == "soak" && cfg.Stream != "" {
 		return nil, errors.New("soak creates a new stream for each round and does not accept --stream; use verify for an existing stream")

@@ -63,6 +63,9 @@ func TestBench(t *testing.T) {
 	if out := must(t, "", "bench", "queue", "--duration", "100ms", "--rate", "max", "--callers", "2", "--push"); !strings.Contains(out, "no record was lost, changed, in flight twice") {
 		t.Errorf("the queue's report:\n%s", out)
 	}
+	if o := call(t, "", "bench", "usual", "--http", "127.0.0.1:1,"); o.code != cli.ExitUsage {
+		t.Errorf("a list with an empty address: %+v", o)
+	}
 	if o := call(t, "", "bench", "queue", "--protocol", "json", "--receive-batch", "11"); o.code != cli.ExitUsage {
 		t.Errorf("a batch that the AWS API does not allow: %+v", o)
 	}

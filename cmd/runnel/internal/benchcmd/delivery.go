@@ -51,6 +51,9 @@ func (b *bench) checkDelivery() error {
 			return fmt.Errorf("--%s cannot be combined with --direct, which uses no source stream", name)
 		}
 	}
+	if strings.Contains(b.http, ",") {
+		return errors.New("--http: this load takes one address; leave it out to use all nodes")
+	}
 	if d.To.BufferFor%time.Second != 0 {
 		return fmt.Errorf("--buffer-for: %v is not a whole number of seconds", d.To.BufferFor)
 	}

@@ -3,7 +3,8 @@ package benchcmd
 // loadCommand describes the command of one load. Its name is that of a scenario.
 type loadCommand struct {
 	name, short, long, example string
-	duration                   string // the default of --duration
+	duration                   string            // the default of --duration
+	defaults                   map[string]string // of other settings, where they differ from those of most loads
 	// settings adds the settings that not every load has.
 	settings func(*bench)
 }
@@ -63,6 +64,23 @@ arrival at each reader.`,
 		example: `  runnel bench mixed --rate 2000 --readers 2
   runnel bench mixed --template order.json --key-template 'user-{{skewed 1 5000}}'
   runnel bench mixed --push --keys hot:0.8`,
+	},
+	{
+		name: "usual", short: "Measure a typical Kinesis workload: many shards, each with a poller", duration: "30s",
+		defaults: map[string]string{"protocol": "json", "shards": "200", "rate": "5000", "batch": "100"},
+		settings: func(b *bench) {
+			b.putSettings()
+			b.intervalSettings()
+		},
+		long: `Use a stream as the AWS SDKs and the Kinesis Client Library do. Signed PutRecords calls carry JSON events with random
+keys, unless you choose other records. Every shard is polled with GetRecords at a fixed interval, and the polls are
+spread over that interval. Each call goes to a random address of --http. Leave the nodes' quotas on.
+
+Reports the rate, the put latency, the latency from each record's scheduled put to the poll that returns it, and
+throttled calls. If an acknowledged record is lost or read twice, the exit code is 7 and the stream is kept.`,
+		example: `  runnel bench usual
+  runnel bench usual --http node1:4567,node2:4567,node3:4567 --shards 1000 --rate 20000
+  runnel bench usual --poll-every 250ms --samples orders.jsonl`,
 	},
 	{
 		name: "group", short: "Measure end-to-end latency through a consumer group", duration: "30s",

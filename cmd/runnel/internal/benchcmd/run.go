@@ -28,6 +28,7 @@ type bench struct {
 	options  []client.Option // of the gRPC clients, beside their credentials
 	settings *config.Settings
 	load     string
+	defaults map[string]string
 	target
 	run   scenario.Config
 	files reportFiles
@@ -42,7 +43,7 @@ type bench struct {
 
 func newLoad(std cli.Stdio, l loadCommand) *cobra.Command {
 	r := remote.New(std, remote.Cluster, "table", "json")
-	b := &bench{std: std, remote: r, settings: r.Settings, load: l.name}
+	b := &bench{std: std, remote: r, settings: r.Settings, load: l.name, defaults: l.defaults}
 	b.run.Readers, b.run.Idle = 1, 200*time.Millisecond // for the loads without these settings
 	b.targetSettings()
 	b.settings.Add(config.Setting{Name: "duration", Usage: "`DURATION` of the run; 0s runs until Ctrl-C", Default: l.duration, Parse: config.Duration(&b.run.Duration, 0, 10*365*24*time.Hour)})
@@ -67,6 +68,9 @@ func newLoad(std cli.Stdio, l loadCommand) *cobra.Command {
 	limits.allowRepeats(cmd)
 	return cmd
 }
+
+// defaultOf returns the load's own default of a setting, or else the common one.
+func (b *bench) defaultOf(name, common string) string { return cmp.Or(b.defaults[name], common) }
 
 func (b *bench) traits() scenario.Traits { return scenario.TraitsOf(b.load, b.run) }
 

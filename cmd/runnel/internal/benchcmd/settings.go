@@ -15,10 +15,10 @@ import (
 // putSettings adds the settings that say how fast records are put.
 func (b *bench) putSettings() {
 	s, run := b.settings, &b.run
-	s.Add(config.Setting{Name: "rate", Usage: "`RECORDS` per second to schedule, regardless of responses; with max, each caller sends its next put when the previous one returns", Default: "1000", Parse: parseRate(&run.Pace.Rate)})
+	s.Add(config.Setting{Name: "rate", Usage: "`RECORDS` per second to schedule, regardless of responses; with max, each caller sends its next put when the previous one returns", Default: b.defaultOf("rate", "1000"), Parse: parseRate(&run.Pace.Rate)})
 	s.Add(config.Setting{Name: "ramp", Usage: "`DURATION` over which the rate rises from zero or, with --rate max, the callers start", Default: "0s", Parse: config.Duration(&run.Pace.Ramp, 0, 24*time.Hour)})
 	s.Add(config.Setting{Name: "callers", Usage: "maximum number of concurrent `PUTS`", Default: "64", Parse: config.Int(&run.Callers, 1, 100_000)})
-	s.Add(config.Setting{Name: "batch", Usage: "number of `RECORDS` per put", Default: "1", Parse: config.Int(&run.Batch, 1, stream.MaxPutRecords)})
+	s.Add(config.Setting{Name: "batch", Usage: "number of `RECORDS` per put", Default: b.defaultOf("batch", "1"), Parse: config.Int(&run.Batch, 1, stream.MaxPutRecords)})
 }
 
 // producerSettings adds the settings of the client's producer.

@@ -9,7 +9,7 @@ import (
 // strict reports whether the command may reject input that earlier releases accepted. That is so if it
 // uses anything that they lacked, because no existing script then depends on its exit code.
 func (b *bench) strict() bool {
-	return b.search || len(b.thresholds) > 0 || b.workload.custom() || b.load == "group" || b.load == "delivery"
+	return b.search || len(b.thresholds) > 0 || b.workload.custom() || b.load == "group" || b.load == "delivery" || b.load == "usual"
 }
 
 // rejectOrWarn returns a fault of the input as a usage error if strict, and otherwise prints it.

@@ -31,13 +31,13 @@ type target struct {
 // targetSettings adds the settings that select the stream and the protocol.
 func (b *bench) targetSettings() {
 	s := b.settings
-	s.Add(config.Setting{Name: "protocol", Usage: "`grpc|json|cbor`: use Runnel's gRPC API, or the AWS API with JSON or CBOR encoding", Default: "grpc", Parse: config.OneOf(&b.protocol, "grpc", "json", "cbor")})
-	s.Add(config.Setting{Name: "http", Usage: "`ADDRESS` or URL of the AWS API, for --protocol json and cbor, and for the buckets of bench delivery", Default: "127.0.0.1:4567", Parse: config.Text(&b.http)})
+	s.Add(config.Setting{Name: "protocol", Usage: "`grpc|json|cbor`: use Runnel's gRPC API, or the AWS API with JSON or CBOR encoding", Default: b.defaultOf("protocol", "grpc"), Parse: config.OneOf(&b.protocol, "grpc", "json", "cbor")})
+	s.Add(config.Setting{Name: "http", Usage: "`ADDRESS` or URL of the AWS API, for --protocol json and cbor, and for the buckets of bench delivery; in the other loads, a comma-separated list spreads the calls over several nodes", Default: "127.0.0.1:4567", Parse: config.Text(&b.http)})
 	s.AddSwitch("http2", "use HTTP/2 for all AWS API requests", &b.http2)
 	s.AddSwitch("http2-push", "use HTTP/2 for SubscribeToShard even without --http2", &b.http2Push)
 	s.Add(config.Setting{Name: "connections", Usage: "`COUNT` of gRPC connections per node for puts", Default: "2", Parse: config.Int(&b.connections, 1, 64)})
 	s.Add(config.Setting{Name: "stream", Usage: "`NAME` of an existing stream to use (default: a temporary stream)", Parse: cli.AnyText(&b.run.Stream)})
-	s.Add(config.Setting{Name: "shards", Usage: "`COUNT` of shards in the temporary stream", Default: "4", Parse: config.Int(&b.run.Shards, 1, 10_000)})
+	s.Add(config.Setting{Name: "shards", Usage: "`COUNT` of shards in the temporary stream", Default: b.defaultOf("shards", "4"), Parse: config.Int(&b.run.Shards, 1, 10_000)})
 	s.Check(func() error {
 		if b.run.Stream == "" {
 			return nil
@@ -74,8 +74,8 @@ func (b *bench) overAWS() (scenario.Service, func() error, error) {
 	return s, s.Close, nil
 }
 
-// awsConfig returns how to reach the AWS API at an address or URL.
-func (b *bench) awsConfig(url string) (overaws.Config, error) {
+// awsConfig returns how to reach the AWS API at an address or URL, or at a comma-separated list of them.
+func (b *bench) awsConfig(addresses string) (overaws.Config, error) {
 	key, err := b.remote.AccessKey()
 	if err != nil {
 		return overaws.Config{}, err
@@ -88,12 +88,16 @@ func (b *bench) awsConfig(url string) (overaws.Config, error) {
 		}
 		scheme = "https://"
 	}
-	if !strings.Contains(url, "://") {
-		url = scheme + url
+	var urls []string
+	for url := range strings.SplitSeq(addresses, ",") {
+		if url = strings.TrimSpace(url); !strings.Contains(url, "://") {
+			url = scheme + url
+		}
+		urls = append(urls, url)
 	}
 	return overaws.Config{
 		TLS:      secure,
-		Endpoint: url, Encoding: b.protocol, HTTP2: b.http2, HTTP2Push: b.http2Push, Region: cmp.Or(b.remote.Region, os.Getenv("AWS_REGION")),
+		Endpoint: strings.Join(urls, ","), Encoding: b.protocol, HTTP2: b.http2, HTTP2Push: b.http2Push, Region: cmp.Or(b.remote.Region, os.Getenv("AWS_REGION")),
 		AccessKeyID: key.ID, SecretAccessKey: key.Secret, SessionToken: key.SessionToken,
 	}, nil
 }

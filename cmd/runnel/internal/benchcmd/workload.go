@@ -21,6 +21,8 @@ import (
 const (
 	maxSampleBytes   = 256 << 20
 	maxTemplateBytes = 1 << 20
+
+	randomKeyTemplate = "{{hex 16}}"
 )
 
 // checkingLoads write their own payloads, because they check each record by its content.
@@ -133,6 +135,9 @@ func (w *workloadChoice) custom() bool { return len(w.chosen(customSettingNames.
 // limits of the stream are known, so that an oversized record is reported with its position.
 func (w *workloadChoice) read(limits putLimits) (err error) {
 	w.limits = limits
+	if w.load == "usual" {
+		w.defaultToUsualRecords()
+	}
 	records := &workload.Workload{Sizes: w.run.Sizes, Keys: w.run.Keys}
 	if records.KeyTemplate, err = w.parseKeyTemplate(); err != nil {
 		return err
@@ -189,7 +194,7 @@ func (w *workloadChoice) parseKeyTemplate() (*recordgen.Template, error) {
 		}
 		w.keyTemplate = fmt.Sprintf("{{choice %q}}", w.fixedKey)
 	case len(w.chosen("random-key")) > 0:
-		w.keyTemplate = "{{hex 16}}"
+		w.keyTemplate = randomKeyTemplate
 	case w.keyTemplate == "":
 		return nil, nil
 	}
