@@ -10,12 +10,24 @@ source .ci/env
 
 # Each function that has a name in this list is one benchmark.
 all=(
-	streams kinesalite parquet replay replay_cold replay_large replay_tiered latency growth idle failover
+	streams matched usual delayed baseline
+	kinesalite parquet replay replay_cold replay_large replay_tiered latency growth idle failover
 	key_value tables buckets sql sql_latency sql_scaling queries trino sensors partitions queues functions jobs video mirrors
 	million_partitions stacks start client console repair generator codecs drills
 )
 
 streams() { peers -quick -length 4s; }
+matched() { peers -only waiting-json,buffered-json,batch-dense -rounds 3 -warm 1s -length 4s; }
+delayed() { peers -only delayed-json -rounds 5 -warm 1s -length 4s; }
+
+# Each measurement lasts 30 s, which is how long Linux keeps Kafka's pages dirty. Shorter ones overstate its disk bytes.
+usual() { peers_and_baseline -only usual-200,usual-1000,usual-200-dense,empty-polls -rounds 3 -warm 1s -length 10s; }
+
+baseline() {
+	peers_and_baseline -only lone,single,batch,batch-json,put-records-json -rounds 5 -warm 1s -length 3s \
+		-systems "Runnel, 3 nodes;Runnel, 3 nodes, strict auth;Baseline, 3 nodes;Baseline, 3 nodes, strict auth"
+}
+
 kinesalite() { peers -only put-records -rounds 3 -warm 1s -length 4s -fill 700; }
 parquet() { peers -only rows -rounds 3 -warm 1s -length 4s; }
 replay() { onenode -only replay; }
@@ -105,6 +117,21 @@ peers() {
 	bench/peers/install.sh
 	go -C bench/peers build -o "$PWD/bin/peers/peers" .
 	.ci/isolated bin/peers/peers -results "$attempt.json" -markdown "$attempt.md" "$@"
+}
+
+# The release that the targets in bench/peers/targets.go call the baseline.
+baseline_commit=7b90a02
+
+# peers_and_baseline FLAG... also runs that release. $RUNNEL_BASELINE can name a binary of it, which saves the build.
+peers_and_baseline() {
+	local binary=${RUNNEL_BASELINE:-$PWD/bin/peers/runnel-$baseline_commit} source
+	if [ -z "${RUNNEL_BASELINE:-}" ] && [ ! -x "$binary" ]; then
+		source=$(mktemp -d)
+		git archive $baseline_commit | tar -x -C "$source"
+		go -C "$source" build -o "$binary" ./cmd/runnel
+		rm -r "$source"
+	fi
+	peers -baseline "$binary" "$@"
 }
 
 # on_new_node ARGUMENT... runs `runnel bench` over the AWS protocol against an empty node.

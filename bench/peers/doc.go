@@ -11,6 +11,14 @@
 //     Their latency is measured at the same rate for all systems; see halfLoad.
 //   - The queue loads time receiving and acknowledging, with every acknowledgement confirmed.
 //   - The PutRecords loads run on a cluster with --auth strict, after each node has rejected a wrong secret key.
+//   - The loads waiting-json and buffered-json give all systems as many partitions and records in flight.
+//   - The usual loads put at a fixed rate into a wide stream with quotas, and poll every shard. Compare their
+//     CPU time and disk bytes, which include what the servers use when idle. Kafka's consumer has no interval.
+//   - The load delayed-json compares a cluster whose network and syncs are delayed with one whose delays are zero.
+//
+// With -baseline, another Runnel binary takes its turns as further systems:
+//
+//	bin/peers/peers -baseline old/runnel -only usual-200 -systems "Runnel, 3 nodes, quotas;Baseline, 3 nodes, quotas"
 //
 // The other systems of a comparison stay up while one is measured. The output says how much CPU time they used.
 //
