@@ -201,7 +201,7 @@ func (o options) contenders() []contender {
 		{name: baseStrict, system: &runnel{program: o.baseline, nodes: replicas, strict: true}, baseline: true, loads: []load{putRecordsJSON, putRecords}},
 		{name: baseQuotas, system: &runnel{program: o.baseline, nodes: replicas, strict: true, quotas: true}, baseline: true, more: polled},
 		{name: kafkaDefault, system: brokers, loads: liveAndReplay, more: []load{
-			waitingJSON, bufferedJSON, batchDense, large, replayWideJSON, replay, replayWide, usual, usualWide, usualDense,
+			waitingJSON, bufferedJSON, batchDense, lone, large, replayWideJSON, replay, replayWide, usual, usualWide, usualDense,
 		}},
 		{name: jetDefault, system: jet, loads: live, more: []load{large, replayJSON, replay}},
 		{name: kafkaSyncing, system: brokers, variant: variant{flushes: true}, loads: []load{batchJSON}, more: besideBareLoop},

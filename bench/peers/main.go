@@ -11,10 +11,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/bench/internal/delay"
 	"github.com/runnel-io/runnel/bench/internal/harness"
 )
 
-func main() { harness.Main("peers", run) }
+func main() {
+	delay.RunIfHelper()
+	harness.Main("peers", run)
+}
 
 // options are what the command line says.
 type options struct {

@@ -36,7 +36,7 @@ func (r *runnel) setup(v variant) string {
 	if r.quotas {
 		setup += "; quotas on"
 	} else {
-		setup += fmt.Sprintf("; quotas off, %d shards", shards)
+		setup += fmt.Sprintf("; quotas off, %d shards unless the load names a number", shards)
 	}
 	if r.delays != nil {
 		setup += fmt.Sprintf("; proxies add %v in each direction between nodes, and a seccomp filter adds %v to each sync", r.delays.network, r.delays.sync)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"time"
 
 	"github.com/runnel-io/runnel/bench/internal/delay"
@@ -14,36 +15,39 @@ type delays struct {
 
 // delayer is a system whose network and disks may be delayed.
 type delayer interface {
-	// delayed returns the delays that were added since the start.
-	delayed() (network, sync delay.Total)
+	// delayed returns the delays that were really added since the start.
+	delayed() (network, sync delay.Total, err error)
 	// stopDelays is called when the servers have ended.
 	stopDelays()
 }
 
-func (r *runnel) delayed() (network, sync delay.Total) {
+func (r *runnel) delayed() (network, sync delay.Total, err error) {
 	if r.delays == nil {
-		return network, sync
+		return network, sync, nil
 	}
-	return r.running.Network.Total(), r.running.Disk.Total()
+	network, errNetwork := r.running.Network.Total()
+	sync, errSync := r.running.Disk.Total()
+	return network, sync, errors.Join(errNetwork, errSync)
 }
 
 func (r *runnel) stopDelays() {
 	if r.delays != nil {
 		r.running.Network.Close()
-		r.running.Disk.Wait()
+		r.running.Disk.Close()
 	}
 }
 
-// watchDelays returns a function that reports the mean delays since this call. They exceed the configured
-// ones by the time that this process waits for a core.
-func (t *turn) watchDelays() func() (network, sync time.Duration) {
+// watchDelays returns a function that adds the mean delays since this call to a sample. They exceed the
+// configured ones by the time that their helpers wait for a core.
+func (t *turn) watchDelays() func(*sample) error {
 	d, ok := t.system.(delayer)
 	if !ok {
-		return func() (network, sync time.Duration) { return 0, 0 }
+		return func(*sample) error { return nil }
 	}
-	networkBefore, syncBefore := d.delayed()
-	return func() (network, sync time.Duration) {
-		networkAfter, syncAfter := d.delayed()
-		return networkAfter.MeanSince(networkBefore), syncAfter.MeanSince(syncBefore)
+	networkBefore, syncBefore, errBefore := d.delayed()
+	return func(s *sample) error {
+		network, sync, err := d.delayed()
+		s.NetworkDelay, s.SyncDelay = network.MeanSince(networkBefore).Seconds(), sync.MeanSince(syncBefore).Seconds()
+		return errors.Join(errBefore, err)
 	}
 }

@@ -85,7 +85,6 @@ func (t *turn) account(ctx context.Context, l load, do func() (harness.Outcome, 
 	compiled := t.servers.CompilerCPU()
 	noteDelays := t.watchDelays()
 	o, err := do()
-	network, sync := noteDelays()
 	compiled = t.servers.CompilerCPU() - compiled
 	ownAfter, idleAfter, errAfter := t.otherCPU()
 	if err := errors.Join(err, errBefore, errAfter, saveProfiles(), t.settle(ctx)); err != nil {
@@ -94,12 +93,13 @@ func (t *turn) account(ctx context.Context, l load, do func() (harness.Outcome, 
 	after, logAfter, err := t.usage(ctx)
 	s, used := newSample(o, l, t.name, t.round), after.Since(before)
 	s.CPU, s.LoadCPU, s.IdleCPU = used.CPU.Seconds(), (ownAfter - ownBefore).Seconds(), (idleAfter - idleBefore).Seconds()
-	s.JITCPU, s.NetworkDelay, s.SyncDelay = compiled.Seconds(), network.Seconds(), sync.Seconds()
+	s.JITCPU = compiled.Seconds()
 	s.Read, s.Written = used.Read, max(0, used.Written-used.Canceled+logAfter.unflushed-logBefore.unflushed)
 	s.WarmUp, s.Capped, s.Steps = t.warmUp.Took.Seconds(), t.warmUp.Capped, t.warmUpSteps
 	if entries := logAfter.entries - logBefore.entries; entries > 0 {
 		s.Entry = int((logAfter.bytes - logBefore.bytes) / entries)
 	}
+	err = errors.Join(err, noteDelays(&s))
 	return s, err
 }
 
@@ -126,9 +126,11 @@ const (
 )
 
 // settle waits until all servers are idle and the page cache is written back, so that no load pays for another.
-func (t *turn) settle(ctx context.Context) error {
+func (t *turn) settle(ctx context.Context) error { return t.settleWithin(ctx, quietTimeout) }
+
+func (t *turn) settleWithin(ctx context.Context, timeout time.Duration) error {
 	all := t.serversExcept(nil)
-	for begun := time.Now(); time.Since(begun) < quietTimeout; {
+	for begun := time.Now(); time.Since(begun) < timeout; {
 		if err := harness.WriteBack(t.dataDir); err != nil {
 			return err
 		}
@@ -142,6 +144,6 @@ func (t *turn) settle(ctx context.Context) error {
 			return nil
 		}
 	}
-	harness.Logf("the servers are still busy after %v without load; continuing", quietTimeout)
+	harness.Logf("the servers are still busy after %v without load; continuing", timeout)
 	return nil
 }

@@ -126,9 +126,13 @@ func (u *usualRun) onlyPoll(ctx context.Context, length time.Duration) (o harnes
 	return o, harness.Tally{}.Check(u.read.records)
 }
 
+// deletionTimeout is long because Kafka deletes thousands of replicas in the background, which would take
+// the cores from the next system.
+const deletionTimeout = time.Minute
+
 // usual measures puts at a fixed rate while every partition is read, or the same readers without puts.
 func (t *turn) usual(ctx context.Context, l load) ([]sample, error) {
-	return t.with(ctx, l, func(opened topic) ([]sample, error) {
+	taken, err := t.with(ctx, l, func(opened topic) ([]sample, error) {
 		to := opened.(followed)
 		putter, closePutter, err := to.putter()
 		if err != nil {
@@ -153,6 +157,10 @@ func (t *turn) usual(ctx context.Context, l load) ([]sample, error) {
 		err = errors.Join(group.Wait(), closePutter())
 		return []sample{s}, err
 	})
+	if err != nil {
+		return nil, err
+	}
+	return taken, t.settleWithin(ctx, deletionTimeout)
 }
 
 func (t *turn) measureUsual(ctx context.Context, l load, u *usualRun) (sample, error) {

@@ -1,8 +1,11 @@
 // Package delay adds latency to the connections and syncs of unchanged programs, so that a cluster on one machine
 // can stand in for one across zones. It needs Linux 5.19, but no privilege and no netem.
 //
-// The delays cost CPU time in this process. Compare a delayed run with one whose delays are zero, which costs
-// nearly as much, and not with one that does not use this package.
+// Small helper processes add the delays, because a goroutine of a busy load generator would wake milliseconds
+// late. They run this same program, whose main function must therefore begin with [RunIfHelper].
+//
+// The helpers cost CPU time. Compare a delayed run with one whose delays are zero, which costs nearly as much,
+// and not with one that does not use this package.
 package delay
 
 import (
@@ -26,8 +29,7 @@ type meter struct {
 	total Total
 }
 
-// Total returns the delays so far.
-func (m *meter) Total() Total {
+func (m *meter) read() Total {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.total

@@ -9,6 +9,11 @@ import (
 	"time"
 )
 
+func TestMain(m *testing.M) {
+	RunIfHelper()
+	m.Run()
+}
+
 func TestProxyKeepsTheBytesAndCountsItsDelays(t *testing.T) {
 	server, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -37,7 +42,7 @@ func TestProxyKeepsTheBytesAndCountsItsDelays(t *testing.T) {
 	if got, err := io.ReadAll(c); err != nil || !bytes.Equal(got, sent) {
 		t.Errorf("got %d of %d bytes, or other ones: %v", len(got), len(sent), err)
 	}
-	if n.Total().Count == 0 {
-		t.Error("nothing was delayed")
+	if total, err := n.Total(); err != nil || total.Count == 0 {
+		t.Errorf("nothing was delayed: %v", err)
 	}
 }

@@ -2,7 +2,6 @@ package delay
 
 import (
 	"os/exec"
-	"sync"
 	"time"
 )
 
@@ -10,13 +9,17 @@ import (
 // same time. Writes with O_SYNC or O_DSYNC are not delayed.
 type Disk struct {
 	Delay time.Duration // before the call reaches the real disk
-	meter
-
-	running sync.WaitGroup
+	helpers
 }
 
 // Start is like cmd.Start. The command must not have a parent-death signal.
-func (d *Disk) Start(cmd *exec.Cmd) error { return d.start(cmd) }
-
-// Wait returns when all programs have exited and their commands were waited for.
-func (d *Disk) Wait() { d.running.Wait() }
+func (d *Disk) Start(cmd *exec.Cmd) error {
+	listener, err := startFiltered(cmd)
+	if err != nil {
+		return err
+	}
+	if err = d.start(listener, d.Delay, ""); err != nil {
+		_, _ = cmd.Process.Kill(), cmd.Wait()
+	}
+	return err
+}

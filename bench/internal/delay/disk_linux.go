@@ -1,43 +1,26 @@
 package delay
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime"
 	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
-// start runs the command under a seccomp filter that reports its syncs to this process, and holds each until
-// it is answered. Unlike with ptrace, other system calls and signals do not stop the program.
-func (d *Disk) start(cmd *exec.Cmd) error {
-	started := make(chan error)
-	var launch func()
-	launch = func() {
-		// A child inherits the filter from the thread that starts it. A filter cannot be removed, so the thread
-		// stays locked, and the runtime ends it with this goroutine.
-		runtime.LockOSThread()
-		if unix.Gettid() == os.Getpid() { // The main thread would never end, so it is kept busy while another is used.
-			defer runtime.UnlockOSThread()
-			done := make(chan struct{})
-			d.running.Go(func() { defer close(done); launch() })
-			<-done
-			return
+// startFiltered starts a command under a seccomp filter that holds each of its syncs until the holder of the
+// returned file answers. Unlike with ptrace, other system calls and signals do not stop the program.
+func startFiltered(cmd *exec.Cmd) (listener *os.File, err error) {
+	onSpareThread(func() {
+		if listener, err = filterThread(); err != nil {
+			err = fmt.Errorf("install a seccomp filter, which needs Linux 5.19: %w", err)
+		} else if err = cmd.Start(); err != nil {
+			_ = listener.Close()
 		}
-		listener, err := filterThread()
-		if err != nil {
-			started <- fmt.Errorf("install a seccomp filter, which needs Linux 5.19: %w", err)
-			return
-		}
-		d.running.Go(func() { d.supervise(listener) })
-		started <- cmd.Start()
-	}
-	d.running.Go(launch)
-	return <-started
+	})
+	return listener, err
 }
 
 // filterThread installs the filter in the calling thread, and returns the file that receives its notifications.
@@ -60,9 +43,6 @@ func filterThread() (*os.File, error) {
 	if errno != 0 {
 		return nil, errno
 	}
-	if err := unix.SetNonblock(int(fd), true); err != nil { // lets the runtime's poller wait for it
-		return nil, errors.Join(err, unix.Close(int(fd)))
-	}
 	return os.NewFile(fd, "seccomp"), nil
 }
 
@@ -79,26 +59,29 @@ type (
 	}
 )
 
-// supervise lets each sync continue after the delay, until no process has the filter.
-func (d *Disk) supervise(listener *os.File) {
+// delaySyncs lets each sync continue after the delay, until no process has the filter.
+func delaySyncs(fd uintptr, delay time.Duration, m *meter) error {
+	if err := unix.SetNonblock(int(fd), true); err != nil { // lets the runtime's poller wait for it
+		return err
+	}
+	listener := os.NewFile(fd, "seccomp")
 	defer func() { _ = listener.Close() }()
 	conn, err := listener.SyscallConn()
 	if err != nil {
-		return
+		return err
 	}
 	queue := make(chan held[uint64], queueLength)
-	d.running.Go(func() {
+	go func() {
 		defer close(queue)
-		_ = conn.Read(func(fd uintptr) (done bool) { return receive(fd, queue) })
-	})
-	release(queue, d.Delay, &d.meter, func(id uint64) {
+		err = conn.Read(func(uintptr) (done bool) { return receive(fd, queue) })
+	}()
+	release(queue, delay, m, func(id uint64) {
 		r := response{id: id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
-		_ = conn.Control(func(fd uintptr) {
-			// Any other error means that the process was killed meanwhile.
-			for ioctl(fd, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&r)) == unix.EINTR {
-			}
-		})
+		// Any other error means that the process was killed meanwhile.
+		for ioctl(fd, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&r)) == unix.EINTR {
+		}
 	})
+	return err
 }
 
 // receive queues the pending notifications, and reports whether the last process has ended.

@@ -27,6 +27,7 @@ func TestOnlyTheChildsSyncsAreDelayed(t *testing.T) {
 		return
 	}
 	d := &Disk{Delay: time.Millisecond}
+	defer d.Close()
 	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
 	child.Env = append(os.Environ(), "DELAY_TEST_CHILD=1")
 	if err := d.Start(child); errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EBUSY) {
@@ -38,7 +39,7 @@ func TestOnlyTheChildsSyncsAreDelayed(t *testing.T) {
 	if err := child.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	if d.Wait(); d.Total().Count != 2 {
-		t.Errorf("%d syncs were delayed, want 2", d.Total().Count)
+	if total, err := d.Total(); err != nil || total.Count != 2 {
+		t.Errorf("%d syncs were delayed, want 2: %v", total.Count, err)
 	}
 }

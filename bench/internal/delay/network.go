@@ -1,8 +1,8 @@
 package delay
 
 import (
-	"context"
 	"net"
+	"os"
 	"sync"
 	"time"
 )
@@ -10,68 +10,59 @@ import (
 // Network is a set of TCP proxies on loopback.
 type Network struct {
 	Delay time.Duration // in each direction
-	meter
-
-	stops   []func()
-	running sync.WaitGroup
+	helpers
 }
 
-// Proxy returns an address that leads to a server. It must not be called concurrently with itself or Close.
+// Proxy returns an address that leads to a server.
 func (n *Network) Proxy(server string) (string, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	n.stops = append(n.stops, cancel, func() { _ = listener.Close() })
-	n.running.Go(func() {
-		for {
-			near, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			n.running.Go(func() { n.serve(ctx, near, server) })
-		}
-	})
-	return listener.Addr().String(), nil
-}
-
-// Close ends all proxies and their connections.
-func (n *Network) Close() {
-	for _, stop := range n.stops {
-		stop()
-	}
-	n.running.Wait()
-}
-
-func (n *Network) serve(ctx context.Context, near net.Conn, server string) {
-	far, err := new(net.Dialer).DialContext(ctx, "tcp", server)
+	defer func() { _ = listener.Close() }()
+	file, err := listener.File()
 	if err != nil {
-		_ = near.Close()
-		return
+		return "", err
 	}
-	defer context.AfterFunc(ctx, func() { _, _ = near.Close(), far.Close() })()
-	var directions sync.WaitGroup
-	directions.Go(func() { n.forward(near, far) })
-	n.forward(far, near)
-	directions.Wait()
+	return listener.Addr().String(), n.start(file, n.Delay, server)
 }
 
-type buffer [128 << 10]byte
+// delayConnections forwards the connections of a listener to a server.
+func delayConnections(fd uintptr, server string, delay time.Duration, m *meter) error {
+	listener, err := net.FileListener(os.NewFile(fd, "listener"))
+	if err != nil {
+		return err
+	}
+	for {
+		near, err := listener.Accept()
+		if err != nil {
+			return err
+		}
+		far, err := net.Dial("tcp", server)
+		if err != nil { // The server has not started yet, or has ended.
+			_ = near.Close()
+			continue
+		}
+		go forward(near, far, delay, m)
+		go forward(far, near, delay, m)
+	}
+}
+
+type buffer [256 << 10]byte
 
 var buffers = sync.Pool{New: func() any { return new(buffer) }}
 
 // forward copies until from ends, and then closes to, which also ends the other direction.
-func (n *Network) forward(from, to net.Conn) {
+func forward(from, to net.Conn, delay time.Duration, m *meter) {
 	queue := make(chan held[[]byte], queueLength)
-	n.running.Go(func() {
-		release(queue, n.Delay, &n.meter, func(data []byte) {
+	defer close(queue)
+	go func() {
+		release(queue, delay, m, func(data []byte) {
 			_, _ = to.Write(data) // The other direction notices a failure.
 			buffers.Put((*buffer)(data[:cap(data)]))
 		})
 		_ = to.Close()
-	})
-	defer close(queue)
+	}()
 	for {
 		b := buffers.Get().(*buffer)
 		size, err := from.Read(b[:])
