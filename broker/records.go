@@ -61,6 +61,11 @@ func (b *Broker) ReadCompressed(ctx context.Context, token string, limit, maxByt
 	return b.fetch.ReadCompressed(ctx, token, limit, maxBytes)
 }
 
+// GatherPoll may wait for up to 30 ms, so that a read which ReadPeer forwards starts together with others and
+// shares their messages. Call it before reserving memory for the read. It waits only if polls are frequent
+// and the iterator is much older than the wait.
+func (b *Broker) GatherPoll(ctx context.Context, token string) { b.fetch.GatherPoll(ctx, token) }
+
 // LeastRead returns how much memory a caller of ReadUpTo must reserve: the stream's maximum record
 // size, because one record is always returned.
 func (b *Broker) LeastRead(token string) int {

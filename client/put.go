@@ -127,6 +127,9 @@ func (r Record) Check() error {
 	if !utf8.ValidString(r.PartitionKey) {
 		return stream.Errorf(stream.CodeValidation, "partition key %q is not valid UTF-8", r.PartitionKey)
 	}
+	if len(r.PartitionKey) <= stream.MaxPartitionKeyRunes {
+		return nil
+	}
 	if n := utf8.RuneCountInString(r.PartitionKey); n > stream.MaxPartitionKeyRunes {
 		return stream.Errorf(stream.CodeValidation, "partition key has %d characters; the maximum is %d", n, stream.MaxPartitionKeyRunes)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/runnel-io/runnel/client/internal/putcodec"
 	"github.com/runnel-io/runnel/internal/lib/frames"
+	"github.com/runnel-io/runnel/internal/lib/prefetch"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -13,6 +14,8 @@ import (
 // shardFrameBytes is the average size from which each shard's records are compressed separately, so that
 // the node can store them as they are. Smaller frames would shrink too little.
 const shardFrameBytes = 16 << 10
+
+const prefetchAhead, prefetchBytes = 3, 1 << 10
 
 // outgoing is a batch on its way into messages.
 type outgoing struct {
@@ -39,7 +42,11 @@ func (l *lane) enqueue(ctx context.Context, o *outgoing, which []int) (*call, er
 		size += wire.EntrySize(&o.entries[i])
 	}
 	buf := buffers.Get(size)
-	for _, i := range which {
+	for n, i := range which {
+		if n+prefetchAhead < len(which) { // records that have waited in a buffer are not in the processor's cache
+			data := o.entries[which[n+prefetchAhead]].Data
+			prefetch.Slice(data[:min(len(data), prefetchBytes)])
+		}
 		*buf = wire.AppendEntry(*buf, &o.entries[i])
 	}
 	return l.begin(ctx, o.stream, o.once, buf, len(which), nil)
@@ -59,8 +66,9 @@ func (l *lane) compressingSession() *session {
 func (o *outgoing) compress(codecs *putcodec.Codecs, which []int) *[]byte {
 	size := 0
 	for _, i := range which {
-		if o.records[i].ExplicitHashKey != nil || o.records[i].PartitionKey == "" { // compressed records are routed by their keys
-			return nil
+		r := &o.records[i]
+		if r.PartitionKey == "" || r.ExplicitHashKey != nil && *r.ExplicitHashKey != stream.HashOf(r.PartitionKey) {
+			return nil // compressed records are routed by their keys
 		}
 		size += o.records[i].Size()
 	}

@@ -2,6 +2,7 @@ package nodeapi
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -62,6 +63,10 @@ func (p *poller) read(ctx context.Context, req *broker.ReadRequest) (_ broker.Pa
 	if !p.add(one) {
 		return broker.Part{}, false, nil
 	}
+	runtime.Gosched() // polls that were started together can join the request
+	p.mu.Lock()
+	p.flush()
+	p.mu.Unlock()
 	select {
 	case result := <-one.result:
 		return partOf(result)
@@ -103,7 +108,6 @@ func (p *poller) add(one *poll) bool {
 		go p.run()
 	}
 	p.queued = append(p.queued, one)
-	p.flush()
 	return true
 }
 

@@ -73,7 +73,11 @@ func (t *turn) account(ctx context.Context, l load, do func() (harness.Outcome, 
 	if err := t.settle(ctx); err != nil {
 		return sample{}, err
 	}
-	before, logBefore, err := t.usage(ctx)
+	logBefore, err := t.logCounts(ctx) // the servers are not charged for this
+	if err != nil {
+		return sample{}, err
+	}
+	before, err := t.servers.Usage()
 	if err != nil {
 		return sample{}, err
 	}
@@ -90,7 +94,8 @@ func (t *turn) account(ctx context.Context, l load, do func() (harness.Outcome, 
 	if err := errors.Join(err, errBefore, errAfter, saveProfiles(), t.settle(ctx)); err != nil {
 		return sample{}, err
 	}
-	after, logAfter, err := t.usage(ctx)
+	after, errUsage := t.servers.Usage()
+	logAfter, err := t.logCounts(ctx)
 	s, used := newSample(o, l, t.name, t.round), after.Since(before)
 	s.CPU, s.LoadCPU, s.IdleCPU = used.CPU.Seconds(), (ownAfter - ownBefore).Seconds(), (idleAfter - idleBefore).Seconds()
 	s.JITCPU = compiled.Seconds()
@@ -99,16 +104,15 @@ func (t *turn) account(ctx context.Context, l load, do func() (harness.Outcome, 
 	if entries := logAfter.entries - logBefore.entries; entries > 0 {
 		s.Entry = int((logAfter.bytes - logBefore.bytes) / entries)
 	}
-	err = errors.Join(err, noteDelays(&s))
+	err = errors.Join(err, errUsage, noteDelays(&s))
 	return s, err
 }
 
-func (t *turn) usage(ctx context.Context) (used harness.Usage, log logCounts, err error) {
-	used, err = t.servers.Usage()
-	if counter, ok := t.system.(logCounter); ok && err == nil {
-		log, err = counter.logCounts(ctx)
+func (t *turn) logCounts(ctx context.Context) (logCounts, error) {
+	if counter, ok := t.system.(logCounter); ok {
+		return counter.logCounts(ctx)
 	}
-	return used, log, err
+	return logCounts{}, nil
 }
 
 // otherCPU returns the CPU time of this process, and of the systems that wait for their turn.

@@ -16,6 +16,7 @@ type batch struct {
 	records  []*pending
 	sent     []client.Record
 	places   []place // of the records
+	bytes    int     // of the records
 	once     stream.Once
 	detached bool   // sent shares no memory with the callers' records
 	unsure   bool   // an attempt may have stored it
@@ -27,13 +28,14 @@ type place struct{ sent, within int }
 
 // pack makes a batch of the first records of a queue, and tells how many.
 func pack(queue []*pending, cfg *Config) (b *batch, n int) {
-	b = &batch{}
+	most := min(len(queue), stream.MaxPutRecords)
+	b = &batch{sent: make([]client.Record, 0, most), places: make([]place, 0, most)}
 	for bytes := 0; n < len(queue) && len(b.sent) < stream.MaxPutRecords; {
 		together, size := joined(queue[n:], cfg)
 		if n > 0 && (bytes+size > cfg.BatchBytes || queue[n].alone) {
 			break
 		}
-		b.put(queue[n : n+together])
+		b.put(queue[n:n+together], !cfg.AtLeastOnce)
 		bytes += size
 		n += together
 		if queue[n-1].alone {
@@ -62,13 +64,18 @@ func joined(queue []*pending, cfg *Config) (n, size int) {
 	return n, size
 }
 
-// put adds records that are sent as one.
-func (b *batch) put(records []*pending) {
+// put adds records that are sent as one. withHash saves the node hashing a key again.
+func (b *batch) put(records []*pending, withHash bool) {
 	for i := range records {
+		b.bytes += records[i].record.Size()
 		b.places = append(b.places, place{len(b.sent), i})
 	}
 	if len(records) == 1 {
-		b.sent = append(b.sent, records[0].record)
+		r := records[0].record
+		if withHash && r.PartitionKey != "" {
+			r.ExplicitHashKey = &records[0].hash
+		}
+		b.sent = append(b.sent, r)
 		return
 	}
 	inner := make([]client.Record, len(records))

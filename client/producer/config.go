@@ -17,7 +17,7 @@ var ErrClosed = errors.New("the producer is closed")
 type Config struct {
 	// Lanes is the maximum number of batches in flight per shard, from 1 to 256. Records with the
 	// same key always use the same lane, which keeps them in order. More lanes can raise throughput
-	// over a high-latency link. The default is 2.
+	// over a high-latency link. The default is 2; unless ID is set, a shard with a backlog gets up to 16.
 	Lanes int
 	// BufferBytes and BufferRecords limit the records that have been accepted but have no result
 	// yet. When either limit is reached, Put blocks. BufferBytes must be at least 10 MiB. The

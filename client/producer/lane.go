@@ -15,7 +15,7 @@ type pending struct {
 	record   client.Record
 	hash     stream.HashKey
 	done     func(Result)
-	since    time.Time
+	since    time.Duration // by Producer.clock
 	round    *round
 	attempts int
 	alone    bool // it is sent alone: something was wrong with it or with its neighbours
@@ -25,15 +25,19 @@ type pending struct {
 // lane sends the records of some keys of a shard, one batch at a time. It has a goroutine
 // while it has records.
 type lane struct {
-	p     *Producer
-	shard *shard
-	id    stream.ProducerID // a shard knows it as a producer of its own
-	wake  chan struct{}     // there is reason not to linger
+	p      *Producer
+	shard  *shard
+	number int               // unique among the shard's lanes
+	id     stream.ProducerID // a shard knows it as a producer of its own
+	wake   chan struct{}     // there is reason not to linger
 
 	unsure  *batch // it may be stored: nothing else is sent before that is known
 	backoff backoff
+	stored  int // batches in a row
 
 	// Under the producer's lock.
+	stride  int // see resize
+	spare   []pending
 	queue   []*pending
 	bytes   int
 	running bool
@@ -43,7 +47,7 @@ type lane struct {
 }
 
 func newLane(p *Producer, sh *shard, n int) *lane {
-	return &lane{p: p, shard: sh, id: laneID(p.cfg.ID, n), wake: make(chan struct{}, 1)}
+	return &lane{p: p, shard: sh, number: n, stride: p.cfg.Lanes, id: laneID(p.cfg.ID, n), wake: make(chan struct{}, 1)}
 }
 
 // laneID is the same for the same lane of a later life, and nobody else's: IDs that were
@@ -52,6 +56,17 @@ func laneID(id stream.ProducerID, n int) (lane stream.ProducerID) {
 	sum := sha256.Sum256(append(id[:], byte(n)))
 	copy(lane[:], sum[:])
 	return lane
+}
+
+// keep returns a copy of a record. A busy lane's records lie side by side, which saves allocations and cache
+// misses. The producer's lock is held.
+func (l *lane) keep(r *pending) *pending {
+	if len(l.spare) == 0 {
+		l.spare = make([]pending, min(1+len(l.queue)/2, 128))
+	}
+	kept := &l.spare[0]
+	*kept, l.spare = *r, l.spare[1:]
+	return kept
 }
 
 // add queues a record. The producer's lock is held.
@@ -141,7 +156,7 @@ func (l *lane) linger() {
 		l.p.mu.Lock()
 		wait := time.Duration(0)
 		if len(l.queue) > 0 && !l.full() && !l.urgent && !l.shard.left {
-			wait = time.Until(l.queue[0].since.Add(min(l.p.cfg.Linger, l.p.cfg.Timeout/2)))
+			wait = l.queue[0].since + min(l.p.cfg.Linger, l.p.cfg.Timeout/2) - l.p.clock()
 		}
 		l.p.mu.Unlock()
 		if wait <= 0 {
@@ -171,8 +186,9 @@ func (l *lane) take() (b *batch, ask bool) {
 	if l.shard.left {
 		l.p.shards.leave(l)
 	}
+	l.resize()
 	if len(l.queue) == 0 {
-		l.queue, l.urgent, l.running = nil, false, false
+		l.queue, l.spare, l.urgent, l.running = nil, nil, false, false
 		return nil, false
 	}
 	if !l.p.cfg.AtLeastOnce && (l.shard.closed || !l.shard.known) {
@@ -186,9 +202,7 @@ func (l *lane) take() (b *batch, ask bool) {
 	b.once = stream.Once{Shard: l.shard.index, CreatedSec: l.shard.createdSec, Producer: l.id, Epoch: l.p.cfg.Epoch, Sequence: l.p.sequence.Add(1)}
 	clear(l.queue[:n])
 	l.queue = l.queue[n:]
-	for _, r := range b.records {
-		l.bytes -= r.record.Size()
-	}
+	l.bytes -= b.bytes
 	return b, false
 }
 

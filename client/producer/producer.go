@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/packing"
 	"github.com/runnel-io/runnel/stream"
@@ -21,11 +19,13 @@ type Producer struct {
 	stream string
 	cfg    Config
 
-	bytes, records *semaphore.Weighted // of the buffer
+	created time.Time
+	resizes bool // the number of lanes follows the backlog
 
 	learning chan struct{} // holds a token while a lane asks for the shards
 
 	mu       sync.Mutex
+	buffer   buffer
 	shards   shards
 	refusal  error // why no more records are taken
 	rounds   rounds
@@ -47,6 +47,8 @@ func New(c *client.Client, streamName string, cfg Config) (*Producer, error) {
 	if err := stream.CheckFullName(streamName); err != nil {
 		return nil, err
 	}
+	// A replacement fences its predecessor lane by lane, so a chosen ID needs fixed lanes.
+	resizes := cfg.Lanes == 0 && !cfg.AtLeastOnce && cfg.ID == stream.ProducerID{}
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -54,10 +56,7 @@ func New(c *client.Client, streamName string, cfg Config) (*Producer, error) {
 	if cfg.ID == (stream.ProducerID{}) {
 		_, _ = rand.Read(cfg.ID[:]) // never fails
 	}
-	p := &Producer{
-		client: c, stream: streamName, cfg: cfg, learning: make(chan struct{}, 1),
-		bytes: semaphore.NewWeighted(cfg.BufferBytes), records: semaphore.NewWeighted(int64(cfg.BufferRecords)),
-	}
+	p := &Producer{client: c, stream: streamName, cfg: cfg, created: time.Now(), resizes: resizes, learning: make(chan struct{}, 1)}
 	p.shards.begin(p)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p, nil
@@ -76,53 +75,11 @@ func (p *Producer) Put(ctx context.Context, r client.Record, done func(Result)) 
 	if p.cfg.Compress {
 		r.Data = packing.Compress(r.Data)
 	}
-	size := int64(r.Size())
-	if err := p.reserve(ctx, size); err != nil {
-		return err
+	w, err := p.accept(&pending{record: r, done: done, since: p.clock(), hash: hashOf(&r)})
+	if w != nil {
+		return p.await(ctx, w)
 	}
-	one := &pending{record: r, done: done, since: time.Now(), hash: hashOf(&r)}
-	p.mu.Lock()
-	if p.refusal != nil {
-		defer p.mu.Unlock()
-		p.release(size, 1)
-		return p.refusal
-	}
-	one.round = p.rounds.add()
-	// Under the lock, so that the order in the lane is the order of the calls.
-	p.shards.laneOf(one.hash).add(one)
-	p.mu.Unlock()
-	return nil
-}
-
-func (p *Producer) reserve(ctx context.Context, size int64) error {
-	if p.records.TryAcquire(1) {
-		if p.bytes.TryAcquire(size) {
-			return nil
-		}
-		p.records.Release(1)
-	}
-	if p.cfg.RefuseWhenFull {
-		return stream.Errorf(stream.CodeOverloaded, "the producer's buffer is full; retry later, or raise Config.BufferBytes and Config.BufferRecords")
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(p.ctx, cancel)()
-	err := p.records.Acquire(ctx, 1)
-	if err == nil {
-		if err = p.bytes.Acquire(ctx, size); err == nil {
-			return nil
-		}
-		p.records.Release(1)
-	}
-	if p.ctx.Err() != nil {
-		return errClosed()
-	}
-	return stream.Wrap(stream.CodeUnavailable, err, "the record was not sent")
-}
-
-func (p *Producer) release(bytes, records int64) {
-	p.bytes.Release(bytes)
-	p.records.Release(records)
+	return err
 }
 
 // answer gives records their results.
@@ -144,14 +101,17 @@ func (p *Producer) answer(records []*pending, result func(i int) Result) {
 			storedBytes += size
 		}
 		r.done(res)
+		r.record, r.done = client.Record{}, nil // its neighbours may keep it in memory
 	}
 	p.stored.Add(uint64(stored))
 	p.storedBytes.Add(uint64(storedBytes))
 	p.failed.Add(uint64(len(records)) - uint64(stored))
-	p.release(bytes, int64(len(records)))
 	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.buffer.bytes -= bytes
+	p.buffer.records -= len(records)
 	p.rounds.answered(records)
-	p.mu.Unlock()
+	p.admitWaiters()
 }
 
 func (p *Producer) fail(records []*pending, err error) {
@@ -165,6 +125,7 @@ func (p *Producer) refuse(why error) {
 	if p.refusal == nil {
 		p.refusal = why
 	}
+	p.admitWaiters()
 }
 
 // Flush waits until every record queued before the call has a result. It returns an error only if

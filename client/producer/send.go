@@ -55,9 +55,11 @@ func (l *lane) sendOnce(b *batch) error {
 	cancel()
 	l.unsure = nil
 	if err == nil {
+		l.stored++
 		l.p.answer(b.records, func(i int) Result { return b.result(results, i) })
 		return nil
 	}
+	l.stored = 0
 	if stream.CodeOf(err) == stream.CodeThroughputExceeded {
 		l.backoff.throttle(b)
 	}

@@ -16,7 +16,7 @@ type shard struct {
 	index      uint32
 	createdSec int64 // distinguishes it from the shard with its index in a recreated stream
 	keys       stream.HashRange
-	lanes      []*lane
+	lanes      []*lane // by the remainder of a key's hash; a lane may have several places
 	// known tells that there is such a shard. The first of all is none: it has every
 	// key until the shards are known.
 	known bool
@@ -80,15 +80,16 @@ func hashOf(r *client.Record) stream.HashKey {
 }
 
 func (s *shards) laneOf(k stream.HashKey) *lane {
-	n := int(k.Lo % uint64(s.p.cfg.Lanes))
 	for _, sh := range s.leaving {
-		if sh.keys.Contains(k) && !sh.lanes[n].left {
-			return sh.lanes[n]
+		if sh.keys.Contains(k) && !sh.laneOf(k).left {
+			return sh.laneOf(k)
 		}
 	}
 	after := sort.Search(len(s.open), func(i int) bool { return s.open[i].keys.Start.Compare(k) > 0 })
-	return s.open[max(after-1, 0)].lanes[n]
+	return s.open[max(after-1, 0)].laneOf(k)
 }
+
+func (sh *shard) laneOf(k stream.HashKey) *lane { return sh.lanes[k.Lo%uint64(len(sh.lanes))] }
 
 // learn takes a list of open shards, and tells whether it says anything new. One with the same
 // newest shard may: a long list is told in pieces, and if shards are merged meanwhile it has the
@@ -160,13 +161,7 @@ func (s *shards) leave(l *lane) {
 	if !slices.ContainsFunc(l.shard.lanes, func(l *lane) bool { return !l.left }) {
 		s.leaving = slices.DeleteFunc(s.leaving, func(sh *shard) bool { return sh == l.shard })
 	}
-	queue := l.queue
-	l.queue, l.bytes = nil, 0
-	for _, r := range queue {
-		to := s.laneOf(r.hash)
-		to.urgent = to.urgent || l.urgent
-		to.add(r)
-	}
+	l.requeue()
 }
 
 func (s *shards) each(do func(*lane)) {

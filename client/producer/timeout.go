@@ -23,7 +23,7 @@ func (c *Config) sweepInterval() time.Duration {
 	return min(max(c.Timeout/20, 50*time.Millisecond), 500*time.Millisecond)
 }
 
-func (p *Producer) late(r *pending) bool { return time.Since(r.since) >= p.cfg.Timeout }
+func (p *Producer) late(r *pending) bool { return p.clock()-r.since >= p.cfg.Timeout }
 
 // startSweeps makes sure that sweeps run. The producer's lock is held.
 func (p *Producer) startSweeps() {
@@ -40,12 +40,12 @@ func (p *Producer) startSweeps() {
 func (p *Producer) sweep() (again bool) {
 	var late []*pending
 	var causes []error
-	now := time.Now()
+	now := p.clock()
 	p.mu.Lock()
 	p.shards.each(func(l *lane) {
 		again = again || l.running
 		l.queue = slices.DeleteFunc(l.queue, func(r *pending) bool {
-			if now.Sub(r.since) < p.cfg.Timeout {
+			if now-r.since < p.cfg.Timeout {
 				return false
 			}
 			l.bytes -= r.record.Size()
@@ -70,14 +70,13 @@ func (l *lane) timeoutError() error {
 
 // bound returns a context for waiting on behalf of a batch. It ends soon after the oldest record is late.
 func (l *lane) bound(b *batch) (context.Context, context.CancelFunc) {
-	oldest := time.Now()
+	now := l.p.clock()
+	oldest := now
 	for _, r := range b.records {
-		if r.since.Before(oldest) {
-			oldest = r.since
-		}
+		oldest = min(oldest, r.since)
 	}
 	const forever = 100 * 365 * 24 * time.Hour // keeps the sum from overflowing
-	left := min(max(l.p.cfg.Timeout-time.Since(oldest), 0), forever)
+	left := min(max(l.p.cfg.Timeout-(now-oldest), 0), forever)
 	return context.WithTimeout(l.p.ctx, left+l.p.cfg.sweepInterval())
 }
 

@@ -214,7 +214,7 @@ var rules = []rule{
 		applies: func(p string) bool { return under(p, "client") && p != "client/clienttest" },
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
-			return !mine || under(o, "client", "stream", "proto/runnel", "internal/lib/bufpool", "internal/lib/frames", "internal/lib/planted", "internal/lib/retry")
+			return !mine || under(o, "client", "stream", "proto/runnel", "internal/lib/bufpool", "internal/lib/frames", "internal/lib/planted", "internal/lib/prefetch", "internal/lib/retry")
 		},
 		planted: planted{"client", self + "broker"},
 	},

@@ -32,6 +32,11 @@ type peerFinder interface {
 	ReadPeer(ctx context.Context, token string) string
 }
 
+// pollGatherer is implemented by brokers that forward reads together.
+type pollGatherer interface {
+	GatherPoll(ctx context.Context, token string)
+}
+
 // reservation is the memory reserved for one response, and the pool to which it must be returned.
 type reservation struct {
 	pool       *answers
@@ -45,6 +50,9 @@ func (s service) reserveAnswer(ctx context.Context, token string) (reservation, 
 	peer := ""
 	if b, ok := s.broker.(peerFinder); ok {
 		peer = b.ReadPeer(ctx, token)
+	}
+	if b, ok := s.broker.(pollGatherer); ok && peer != "" {
+		b.GatherPoll(ctx, token)
 	}
 	if r, ok := s.answers.tryReserveMax(peer); ok {
 		return r, nil

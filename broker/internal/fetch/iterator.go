@@ -282,7 +282,7 @@ func (svc *Service) readError(r shardgroup.ShardRef, err error) error {
 // openIterator reads a token and finds its shard.
 func (svc *Service) openIterator(ctx context.Context, token string) (shardgroup.ShardRef, stream.Position, error) {
 	now := svc.cluster.NowMs()
-	it, err := svc.meta.Keyring().OpenIterator(Unquote(token), now)
+	it, err := svc.openToken(token, now)
 	switch {
 	case errors.Is(err, stream.ErrExpiredToken):
 		return shardgroup.ShardRef{}, 0, stream.Errorf(stream.CodeExpiredIterator,

@@ -70,7 +70,7 @@ func (svc *Service) IteratorStream(ctx context.Context, token string) (name stri
 
 // LeastRead implements broker.Broker.LeastRead, which documents it.
 func (svc *Service) LeastRead(token string) int {
-	it, err := svc.meta.Keyring().OpenIterator(Unquote(token), svc.cluster.NowMs())
+	it, err := svc.openToken(token, svc.cluster.NowMs())
 	if err != nil {
 		return stream.DefaultMaxRecordBytes // nothing will be read
 	}

@@ -4,6 +4,7 @@ package fetch
 
 import (
 	"context"
+	"hash/maphash"
 
 	"golang.org/x/sync/singleflight"
 
@@ -43,6 +44,9 @@ type Service struct {
 	claims  claims
 	watches watches
 	ticks   singleflight.Group
+
+	tokens    tokenCache
+	gathering gathering
 }
 
 var (
@@ -59,6 +63,7 @@ func New(groups *shardgroup.Service, quotas *throttle.Service, keys *encryption.
 		cfg: cfg, cluster: c, meta: c.Metadata(), account: groups.Account(), groups: groups, throttle: quotas, keys: keys,
 		views: shardview.New(groups, keys), watches: watches{groups: map[uint32]*watchedGroup{}},
 	}
+	svc.tokens.seed = maphash.MakeSeed()
 	if quotas.Enabled() {
 		svc.claims.begun = quota.NewKeyed[claimKey](1)
 	}

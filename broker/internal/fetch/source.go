@@ -12,7 +12,7 @@ func (svc *Service) ReadPeer(ctx context.Context, token string) string {
 		return ""
 	}
 	// The read itself reports a bad token, and confirms that a shard is missing.
-	it, err := svc.meta.Keyring().OpenIterator(Unquote(token), svc.cluster.NowMs())
+	it, err := svc.openToken(token, svc.cluster.NowMs())
 	if err != nil {
 		return ""
 	}

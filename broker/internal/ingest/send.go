@@ -92,7 +92,8 @@ func (p *put) collect() {
 			for _, r := range batch.which {
 				send.which = append(send.which, r)
 				send.records = append(send.records, p.records[r])
-				if p.scattered { // otherwise the other node would route by partition key
+				// The other node need not hash the key again. It must not if the records are scattered.
+				if p.scattered || p.records[r].PartitionKey != "" {
 					send.records[len(send.records)-1].ExplicitHashKey = &p.keys[r]
 				}
 			}
