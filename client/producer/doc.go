@@ -6,6 +6,7 @@
 // Each shard has a few lanes, and keys are assigned to lanes by hash. A lane has one batch in
 // flight and sends the next only when it knows the outcome. Meanwhile, new records accumulate in
 // the next batch. An idle producer therefore adds no latency, and a busy one sends large batches.
+// By default, a shard with a backlog gets more lanes until that is gone.
 //
 // # Deduplication
 //

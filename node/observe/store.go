@@ -22,7 +22,7 @@ func RegisterStore(reg prometheus.Registerer, metrics func() storage.Metrics) {
 		metric.Gauge("runnel_store_value_bytes", "Size of closed journal files and value files in bytes.", nil, func(s m) float64 { return float64(s.ValueBytes) }),
 		metric.Gauge("runnel_store_dead_bytes", "Estimated bytes of closed journal files and value files that hold no live record.", nil, func(s m) float64 { return float64(s.DeadBytes) }),
 		metric.Counter("runnel_store_rewritten_bytes_total", "Bytes copied to reclaim the space of deleted records.", nil, func(s m) float64 { return float64(s.RewrittenBytes) }),
-		metric.Counter("runnel_store_reclaimed_bytes_total", "Bytes of journal files and value files returned to the file system.", nil, func(s m) float64 { return float64(s.ReclaimedBytes) }),
+		metric.Counter("runnel_store_reclaimed_bytes_total", "Bytes freed in journal files and value files, including files that are kept for reuse.", nil, func(s m) float64 { return float64(s.ReclaimedBytes) }),
 		metric.Gauge("runnel_store_memtable_bytes", "Size of memtables in bytes.", nil, func(s m) float64 { return float64(s.MemtableBytes) }),
 		metric.Gauge("runnel_store_spare_bytes", "Free disk space above the reserve, in bytes. The node rejects writes at zero or below.", nil, func(s m) float64 { return float64(s.FreeBytesSpared) }),
 		metric.Counter("runnel_store_cache_hits_total", "SSTable blocks found in the block cache.", nil, func(s m) float64 { return float64(s.CacheHits) }),
