@@ -76,7 +76,7 @@ func Count(ctx context.Context, b Broker, name string, shard uint32) (Counts, er
 	token, err := b.Iterator(ctx, name, stream.ShardName(shard), stream.From{Kind: stream.TrimHorizon})
 	for more := true; more && err == nil; {
 		var res stream.ReadResult
-		res, err = b.ReadCompressed(ctx, token, stream.MaxReadRecords, stream.MaxReadBytes)
+		res, err = b.ReadCompressed(compression.AcceptVector(ctx), token, stream.MaxReadRecords, stream.MaxReadBytes)
 		for _, rb := range res.Blocks {
 			counts.Add(rb)
 		}
