@@ -30,10 +30,16 @@ const recordBytes, batchRecords = 600, 10
 func marker(n int) string { return fmt.Sprintf("<record %06d>", n) }
 
 // Records before firstCompressible do not compress, so their markers can be found in files.
-const firstCompressible = 1_000_000
+// Those from firstEvent on shrink only with a dictionary. Of those from firstLarge on, each tenth makes a vector block.
+const firstCompressible, firstEvent, firstLarge = 1_000_000, 2_000_000, 3_000_000
 
 func payload(n int) []byte {
-	if n >= firstCompressible {
+	switch {
+	case n >= firstLarge && n%batchRecords == 0:
+		return blockmix.Data(marker(n), blockmix.VectorBytes)
+	case n >= firstEvent:
+		return blockmix.Event(marker(n), recordBytes/2)
+	case n >= firstCompressible:
 		return blockmix.Data(marker(n), blockmix.RecordBytes)
 	}
 	return append([]byte(marker(n)), testenv.Noise(marker(n), recordBytes-len(marker(n)))...)

@@ -128,13 +128,7 @@ func TestBlocksOfEveryFormAreRepaired(t *testing.T) {
 func TestLostBlocksOfEveryFormAreNamedExactly(t *testing.T) {
 	simulate(t, 1, current, withKeys(t), func(c *cluster) {
 		blocks := c.putEveryForm()
-		var want []int
-		for n, at := range c.acknowledged() {
-			if slices.ContainsFunc(blocks, func(b stream.Block) bool { return b.Header().First <= at.Position && at.Position <= b.Last() }) {
-				want = append(want, n)
-			}
-		}
-		slices.Sort(want)
+		want := c.recordsIn(blocks...)
 		c.restart(func() { c.nodes[0].damageBlocks(flip, 200, blocks...) })
 		if named := c.within(c.lost()); !slices.Equal(named, want) {
 			c.t.Fatalf("the gaps name records %v, want %v", named, want)

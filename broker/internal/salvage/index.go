@@ -30,6 +30,8 @@ type Block struct {
 type Row struct {
 	Key    key.BlockKey
 	Blocks []Block
+
+	unlisted []Block // of its dictionary; their Pack is 0
 }
 
 // Index says which rows a segment must have.
@@ -90,7 +92,7 @@ func (x Index) Rows(from key.BlockKey, last stream.Position) ([]Row, error) {
 	var rows []Row
 	for _, at := range slices.Sorted(maps.Keys(blocks)) {
 		from.First = at
-		rows = append(rows, Row{from, blocks[at]})
+		rows = append(rows, Row{Key: from, Blocks: blocks[at]})
 	}
 	return rows, err
 }

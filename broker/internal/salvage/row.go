@@ -21,7 +21,7 @@ func (b Block) matches(encoded []byte) bool {
 }
 
 // TakeFrom finds the blocks that are intact in damaged copies of the row, or can be merged from them.
-func (r Row) TakeFrom(copies [][]byte) {
+func (r *Row) TakeFrom(copies [][]byte) {
 	for i, b := range r.Blocks {
 		var parts [][]byte
 		for _, c := range copies {
@@ -37,6 +37,7 @@ func (r Row) TakeFrom(copies [][]byte) {
 			r.Blocks[i].Found = Merge(parts, b.matches)
 		}
 	}
+	r.takeUnlisted(copies)
 }
 
 // unpack returns a shard's block, if it and the table of its pack are intact.
@@ -56,7 +57,7 @@ func unpack(value []byte, shard uint32) []byte {
 // TakeFromTier finds the missing blocks in the segment's uploaded object, if there is one. An error
 // means that the object may still have them. none is set if the object has no block within the bounds
 // of some.
-func (r Row) TakeFromTier(ctx context.Context, store storage.Reader, client *tier.Client) (none bool, err error) {
+func (r *Row) TakeFromTier(ctx context.Context, store storage.Reader, client *tier.Client) (none bool, err error) {
 	objects, err := tierstate.Uploads(store, r.Key.Group, tierstate.SegmentID{Class: r.Key.Class, Segment: r.Key.Segment})
 	at := slices.IndexFunc(objects, func(o tierstate.Object) bool { return o.State == tierstate.Stored && o.Stream == r.Key.Shard.Stream })
 	if err != nil || at < 0 {
@@ -82,14 +83,15 @@ func (r Row) TakeFromTier(ctx context.Context, store storage.Reader, client *tie
 }
 
 // Missing returns the blocks of which no copy was found, and those that depend on such a block.
-func (r Row) Missing() []Block {
-	return slices.DeleteFunc(slices.Clone(r.Blocks), r.readable)
+func (r *Row) Missing() []Block {
+	unreadable := r.unreadable()
+	return slices.DeleteFunc(slices.Clone(r.Blocks), func(b Block) bool { return !unreadable(b) })
 }
 
 // Patch returns a damaged copy of the row with the blocks that were found in their places.
-func (r Row) Patch(damaged []byte) []byte {
+func (r *Row) Patch(damaged []byte) []byte {
 	patched := bytes.Clone(damaged)
-	for _, b := range r.Blocks {
+	for _, b := range r.withUnlisted() {
 		if b.Size > 0 && int(b.Offset) < len(patched) {
 			copy(patched[b.Offset:], b.Found)
 		}
@@ -102,11 +104,12 @@ const endShard = math.MaxUint32 - 1
 
 // Encode returns a valid value for the row, and whether it contains lost blocks. They stand in for the
 // missing blocks, and for those that no index lists any more, so that the others keep their offsets.
+// Unlisted blocks of a dictionary stay, but count as lost blocks too.
 // previousMs is the arrival time of the preceding row, which keeps each shard's times in order.
 //
 // A value with lost blocks has another length than the original. The Raft log notices that, and does not
 // send it to a follower as the original entry.
-func (r Row) Encode(previousMs int64) (value []byte, hasLost bool) {
+func (r *Row) Encode(previousMs int64) (value []byte, hasLost bool) {
 	e := encoder{next: r.Key.First, arrivedMs: previousMs}
 	for _, b := range r.Blocks {
 		found, _ := stream.ParseStoredBlock(b.Found) // the zero Block if it is missing
@@ -118,8 +121,10 @@ func (r Row) Encode(previousMs int64) (value []byte, hasLost bool) {
 		}
 		return e.lost(r.Key.First, 1, stream.BlockOverhead), true
 	}
-	for _, b := range r.Blocks {
-		if !r.readable(b) {
+	e.hasLost = len(r.unlisted) > 0 // their shards in the table may not be the original ones
+	unreadable := r.unreadable()
+	for _, b := range r.withUnlisted() {
+		if unreadable(b) {
 			b.Found = nil
 		}
 		e.addBlock(b)
