@@ -104,7 +104,7 @@ type ReadRequest struct {
 	follower   bool // a follower may serve it: the caller has checked its freshness
 
 	// FromMemory makes the read fail with CodeUnavailable, and without a charge, unless the shard is open, has no
-	// copied records, and has all from From on in the tail cache, within about MaxBytes.
+	// copied records, and has all from From on in the tail cache, within MaxBytes. It excludes Wait and Stale.
 	FromMemory bool
 
 	// ReportExpired asks for Part.Expired. UnreadSinceMs is Part.UnreadSinceMs of the reader's previous
@@ -237,13 +237,11 @@ func (svc *Service) readReplica(ctx context.Context, r shardgroup.ShardRef, g *s
 	if g == nil || !svc.canServe(g, req) {
 		return Part{}, cluster.ErrNoLeader
 	}
-	if req.FromMemory && !inMemory(g, req) {
-		return Part{}, errNotInMemory
+	if req.FromMemory {
+		return svc.readFromMemory(ctx, r, g, req)
 	}
-	if req.Charge && svc.throttle.Enabled() && chargeable(r, g, req.From) {
-		if err := svc.throttle.ChargeRead(r, g); err != nil {
-			return Part{}, err
-		}
+	if err := svc.charge(r, g, req); err != nil {
+		return Part{}, err
 	}
 	for {
 		p, err := svc.readPart(ctx, r, g, req)
@@ -271,7 +269,37 @@ func (svc *Service) readReplica(ctx context.Context, r shardgroup.ShardRef, g *s
 	}
 }
 
+func (svc *Service) charge(r shardgroup.ShardRef, g *shardgroup.Group, req ReadRequest) error {
+	if req.Charge && svc.throttle.Enabled() && chargeable(r, g, req.From) {
+		return svc.throttle.ChargeRead(r, g)
+	}
+	return nil
+}
+
 var errNotInMemory = stream.Errorf(stream.CodeUnavailable, "the records are not in memory")
+
+// readFromMemory charges a read only once it has succeeded, because its caller repeats any other in the
+// ordinary way. inMemory only estimates the size, and a data key may have to be unwrapped first.
+func (svc *Service) readFromMemory(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, req ReadRequest) (Part, error) {
+	if !inMemory(g, req) {
+		return Part{}, errNotInMemory
+	}
+	p, err := svc.readPart(ctx, r, g, req)
+	if err != nil {
+		return Part{}, err
+	}
+	if p.Ended || p.MillisBehind > 0 && p.Records < req.MaxRecords {
+		return Part{}, errNotInMemory
+	}
+	if err := svc.charge(r, g, req); err != nil {
+		return Part{}, err
+	}
+	if req.Charge {
+		svc.throttle.PayRead(r, p.Bytes)
+	}
+	svc.recordRead(r, g, req, p)
+	return p, nil
+}
 
 func inMemory(g *shardgroup.Group, req ReadRequest) bool {
 	st, _ := g.Machine.Shard(req.Shard)
