@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
@@ -36,27 +37,42 @@ func dataOf(blocks []ReadBlock) (data []string) {
 	return data
 }
 
-// mixedShard is a shard with blocks of every form, and records of one size.
+// mixedShard is a shard with blocks of every form, and records of one size. It is the last of its stream,
+// so that its blocks can depend on those of the others.
 type mixedShard struct {
 	*node
-	data  []string
-	puts  []PutResult
-	times []time.Time // of each block
+	data   []string
+	puts   []PutResult
+	blocks []mixedBlock
 }
 
-const mixedRecordBytes, mixedBlockRecords = 1000, 4
+type mixedBlock struct {
+	first, count int // of its records
+	at           time.Time
+}
+
+const (
+	mixedRecordBytes, mixedBlockRecords = 1000, 4
+	mixedIndex                          = 3
+)
 
 func withMixedShard(t *testing.T, test func(*testing.T, *mixedShard)) {
 	for name, cacheBytes := range map[string]int64{"from the cache": 0, "from the store": 1} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := &mixedShard{node: startNode(t, storage.NewCrashableMem(), Config{DataGroups: 1, TailCacheBytes: cacheBytes})}
-				s.create("s", 1)
+				s.create("s", mixedIndex+1)
 				for _, form := range slices.Repeat(blockmix.Forms, 2) {
-					s.putBlock(form)
+					s.putBlock(form, blockmix.Data, mixedBlockRecords, mixedIndex)
+					if form == blockmix.Fast {
+						s.putBlock(form, blockmix.Event, mixedBlockRecords, 0)
+					}
+					if form.Compression == compression.Fast && len(s.data) < blockmix.VectorBytes*2/mixedRecordBytes {
+						s.putBlock(form, blockmix.Data, blockmix.VectorBytes/mixedRecordBytes, mixedIndex)
+					}
 				}
-				counts, err := blockmix.Count(t.Context(), s, "s", 0)
-				if err := errors.Join(err, counts.Want(blockmix.Forms...)); err != nil {
+				counts, err := blockmix.Count(t.Context(), s, "s", mixedIndex)
+				if err := errors.Join(err, counts.Want(blockmix.Forms...), blockmix.WantStored(s.store)); err != nil {
 					t.Fatal(err)
 				}
 				test(t, s)
@@ -65,18 +81,32 @@ func withMixedShard(t *testing.T, test func(*testing.T, *mixedShard)) {
 	}
 }
 
-func (s *mixedShard) putBlock(form blockmix.Form) {
+// putBlock puts one block into each shard from an index on.
+func (s *mixedShard) putBlock(form blockmix.Form, data func(seed string, n int) []byte, count, fromShard int) {
 	if err := form.Set(s.t.Context(), s, "s"); err != nil {
 		s.t.Fatal(err)
 	}
 	time.Sleep(time.Second)
-	var batch []string
-	for range mixedBlockRecords {
-		data := string(blockmix.Data(fmt.Sprint(len(s.data)), mixedRecordBytes-1))
-		batch, s.data = append(batch, "k", data), append(s.data, data)
+	var batch []PutRecord
+	for _, shard := range s.shards("s", ShardFilter{})[fromShard:] {
+		for range count {
+			seed := fmt.Sprint(len(s.data), " ", len(batch))
+			batch = append(batch, PutRecord{PartitionKey: "k", ExplicitHashKey: &shard.Range.Start, Data: data(seed, mixedRecordBytes-1)})
+		}
 	}
-	s.times = append(s.times, time.Now())
-	s.puts = append(s.puts, s.put("s", batch...)...)
+	s.blocks = append(s.blocks, mixedBlock{len(s.data), count, time.Now()})
+	results, err := s.Put(s.t.Context(), "s", batch)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	for i := len(batch) - count; i < len(batch); i++ {
+		s.data, s.puts = append(s.data, string(batch[i].Data)), append(s.puts, results[i])
+	}
+}
+
+// blockOf returns the block that has a record.
+func (s *mixedShard) blockOf(record int) mixedBlock {
+	return s.blocks[slices.IndexFunc(s.blocks, func(b mixedBlock) bool { return record < b.first+b.count })]
 }
 
 func TestReadLimitsCountExpandedRecords(t *testing.T) {
@@ -84,17 +114,18 @@ func TestReadLimitsCountExpandedRecords(t *testing.T) {
 	withMixedShard(t, func(t *testing.T, s *mixedShard) {
 		rng := testenv.Rand(t)
 		for range 300 {
-			first, limit, maxBytes := rng.IntN(len(s.data)), 1+rng.IntN(20), 1+rng.IntN(20*mixedRecordBytes)
-			token := s.iterator("s", 0, From{Kind: AtSequence, Sequence: s.puts[first].Sequence.String()})
+			b := s.blocks[rng.IntN(len(s.blocks))]
+			first, limit, maxBytes := b.first+rng.IntN(b.count), 1+rng.IntN(20), 1+rng.IntN(20*mixedRecordBytes)
+			token := s.iterator("s", mixedIndex, From{Kind: AtSequence, Sequence: s.puts[first].Sequence.String()})
 			fitting := func(bytes int) int { return min(limit, max(1, bytes/mixedRecordBytes), len(s.data)-first) }
-			for first < len(s.data) {
+			for end := min(first+30, len(s.data)); first < end; {
 				plain, plainErr := s.ReadUpTo(t.Context(), token, limit, maxBytes)
 				stored, storedErr := s.ReadCompressed(t.Context(), token, limit, maxBytes)
 				if err := errors.Join(plainErr, storedErr); err != nil {
 					t.Fatal(err)
 				}
 				// The skipped records of the first block may count against the limit.
-				got, skipped := dataOf(plain.Blocks), first%mixedBlockRecords*mixedRecordBytes
+				got, skipped := dataOf(plain.Blocks), (first-s.blockOf(first).first)*mixedRecordBytes
 				if len(got) < fitting(maxBytes-skipped) || len(got) > fitting(maxBytes) {
 					t.Fatalf("from record %d, up to %d records and %d bytes: got %d records", first, limit, maxBytes, len(got))
 				}
@@ -110,10 +141,10 @@ func TestReadLimitsCountExpandedRecords(t *testing.T) {
 
 func TestTimestampsAndPeeksFindCompressedRecords(t *testing.T) {
 	withMixedShard(t, func(t *testing.T, s *mixedShard) {
-		shard := s.shards("s", ShardFilter{})[0].ID
-		for i, at := range s.times {
-			first := i * mixedBlockRecords
-			res, err := s.Read(t.Context(), s.iterator("s", 0, From{Kind: AtTimestamp, TimestampMs: at.UnixMilli()}), 1000)
+		shard := s.shards("s", ShardFilter{})[mixedIndex].ID
+		for i, block := range s.blocks {
+			first := block.first
+			res, err := s.Read(t.Context(), s.iterator("s", mixedIndex, From{Kind: AtTimestamp, TimestampMs: block.at.UnixMilli()}), 1000)
 			if got := dataOf(res.Blocks); !slices.Equal(got, s.data[first:]) {
 				t.Fatalf("%d records follow the time of block %d: %v", len(got), i, err)
 			}
@@ -127,6 +158,37 @@ func TestTimestampsAndPeeksFindCompressedRecords(t *testing.T) {
 				if b, err := stream.ParseBlock(peeked.Blocks[0]); b.Header().First != position {
 					t.Fatalf("%+v returned the block %+v: %v", req, b.Header(), err)
 				}
+			}
+		}
+	})
+}
+
+func TestSubscriptionsGetVectorBlocksOnlyOnRequest(t *testing.T) {
+	withMixedShard(t, func(t *testing.T, s *mixedShard) {
+		for _, accept := range []struct{ compressed, vector bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
+			ctx := t.Context()
+			if accept.vector {
+				ctx = compression.AcceptVector(ctx)
+			}
+			sub, err := s.SubscribeOn(ctx, "s", stream.ShardName(mixedIndex), From{Kind: TrimHorizon}, Terms{AcceptCompressed: accept.compressed})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var blocks []ReadBlock
+			for len(blocks) < len(s.blocks) {
+				event, err := sub.Next(t.Context(), 10*mixedRecordBytes)
+				if err != nil {
+					t.Fatal(err)
+				}
+				blocks = append(blocks, event.Blocks...)
+			}
+			sub.Close()
+			vector, want := len(slices.DeleteFunc(slices.Clone(blocks), func(b ReadBlock) bool { return !usesVector(b) })), 0
+			if accept.compressed && accept.vector {
+				want = 2 // one of them was encrypted
+			}
+			if vector != want || !slices.Equal(expandedData(t, blocks), s.data) {
+				t.Errorf("accepting %+v: got other records, or %d vector blocks in place of %d", accept, vector, want)
 			}
 		}
 	})
@@ -148,7 +210,7 @@ func TestQuotasCountUncompressedBytes(t *testing.T) {
 			t.Fatalf("at 1 MiB/s, the shard took %d records of 512 KiB in 8 s", stored)
 		}
 		token := n.iterator("s", 0, From{Kind: TrimHorizon})
-		res, err := n.ReadCompressed(t.Context(), token, 100, stream.MaxReadBytes)
+		res, err := n.ReadCompressed(compression.AcceptVector(t.Context()), token, 100, stream.MaxReadBytes)
 		if len(res.Blocks) != stored || !res.Blocks[0].Block.Compressed() {
 			t.Fatalf("got %d blocks, want %d compressed ones: %v", len(res.Blocks), stored, err)
 		}
@@ -173,7 +235,7 @@ func TestReplayLoadsLittleMoreThanItReturns(t *testing.T) {
 		synctest.Wait()
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		res, err := n.ReadCompressed(t.Context(), token, 1000, wanted*recordBytes)
+		res, err := n.ReadCompressed(compression.AcceptVector(t.Context()), token, 1000, wanted*recordBytes)
 		runtime.ReadMemStats(&after)
 		if len(res.Blocks) != wanted {
 			t.Fatalf("got %d blocks: %v", len(res.Blocks), err)

@@ -133,7 +133,7 @@ func (r *simRegister) hold(at simPlace, data []byte) {
 		return
 	}
 	number := binary.LittleEndian.Uint64(data)
-	if number >= uint64(len(r.records)) || !bytes.Equal(data, payload(number)) {
+	if number >= uint64(len(r.records)) || !bytes.Equal(data, payload(at.stream, number)) {
 		r.failLocked("%v holds a record of nobody", at)
 		return
 	}

@@ -83,3 +83,26 @@ func (f *simForms) check(t *testing.T, worlds int) {
 		t.Errorf("too few shards had compressed blocks in %d worlds: %+v", worlds, *f)
 	}
 }
+
+func usesVector(b ReadBlock) bool { return compression.UsesVector(b.Block) }
+
+// countRow notes the dependent and vector blocks of a row that a replica has.
+func (s *simStates) countRow(k, v []byte) {
+	var row blockmix.Stored
+	if row.AddRow(k, v); row != (blockmix.Stored{}) {
+		s.rows[string(k)] = row
+	}
+}
+
+func (s *simStates) stored() (total blockmix.Stored) {
+	for _, row := range s.rows {
+		total.Add(row)
+	}
+	return total
+}
+
+func checkStored(t *testing.T, stored blockmix.Stored, worlds int) {
+	if stored.Dependent < 20*worlds || stored.Vector < worlds {
+		t.Errorf("too few dependent or vector blocks were stored in %d worlds: %+v", worlds, stored)
+	}
+}

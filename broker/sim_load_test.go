@@ -5,13 +5,26 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // Streams whose records are checked. They are never deleted.
-var simStreams = []string{"first", "second", "third"}
+var simStreams = []string{simWide, "second", "third"}
+
+// simWide has more shards and larger puts than the others, because a dictionary needs three blocks in one group.
+const simWide = "first"
+
+// simExtraShards returns how many more shards a stream has than the narrow ones.
+func simExtraShards(name string) int {
+	if name == simWide {
+		return 4
+	}
+	return 0
+}
 
 // someone is a node that serves at the moment.
 func (w *simWorld) someone(rng *rand.Rand) (*simLife, *Broker) {
@@ -45,10 +58,11 @@ func (w *simWorld) write() {
 // put puts some records by one node.
 func (w *simWorld) put(rng *rand.Rand, v *simLife, b *Broker) {
 	name, n := simStreams[rng.IntN(len(simStreams))], 1+rng.IntN(5)
+	n += simExtraShards(name)
 	first, floors := w.register.begin(name, n)
 	records := make([]PutRecord, n)
 	for i := range records {
-		records[i] = PutRecord{PartitionKey: fmt.Sprint(rng.Uint32()), Data: payload(first + uint64(i))}
+		records[i] = PutRecord{PartitionKey: fmt.Sprint(rng.Uint32()), Data: payload(name, first+uint64(i))}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	v.puts.Add(1)
@@ -133,12 +147,18 @@ func (w *simWorld) readShard(ctx context.Context, v *simLife, b *Broker, name st
 	return got, nil
 }
 
-// readOnce accepts compressed blocks at every other node.
+// readOnce accepts compressed blocks at every other node, and vector blocks in every other shard.
 func (w *simWorld) readOnce(ctx context.Context, v *simLife, b *Broker, shard simShard, token string) (ReadResult, error) {
 	if v.node.id[15]%2 == 0 {
 		return b.Read(ctx, token, 1000)
 	}
+	if shard.index%2 == 0 {
+		ctx = compression.AcceptVector(ctx)
+	}
 	res, err := b.ReadCompressed(ctx, token, 1000, stream.MaxReadBytes)
+	if !compression.AcceptsVector(ctx) && slices.ContainsFunc(res.Blocks, usesVector) {
+		w.register.fail("%v: a reader got a vector block without asking for it", shard)
+	}
 	w.register.expand(shard, res.Blocks)
 	return res, err
 }
@@ -169,17 +189,17 @@ func (w *simWorld) reshard(ctx context.Context, rng *rand.Rand, b *Broker, name 
 	}
 	some := shards[rng.IntN(len(shards))]
 	switch kind := rng.IntN(3); {
-	case kind == 0 && len(shards) < 6:
+	case kind == 0 && len(shards) < 6+simExtraShards(name):
 		at := stream.HashKey{Hi: some.Range.Start.Hi/2 + some.Range.End.Hi/2 + 1}
 		return b.SplitShard(ctx, name, stream.ShardName(some.ID.Index), at)
-	case kind == 1 && len(shards) > 1:
+	case kind == 1 && len(shards) > 1+simExtraShards(name):
 		for _, other := range shards {
 			if other.Range.Start == some.Range.End.Next() {
 				return b.MergeShards(ctx, name, stream.ShardName(some.ID.Index), stream.ShardName(other.ID.Index))
 			}
 		}
 	}
-	_, err = b.UpdateShardCount(ctx, name, 1+rng.IntN(4))
+	_, err = b.UpdateShardCount(ctx, name, 1+rng.IntN(4)+simExtraShards(name))
 	return err
 }
 

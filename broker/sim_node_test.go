@@ -1,7 +1,9 @@
 package broker
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -14,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/internal/testkit/blockmix"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/raftlog/snapshot"
@@ -249,18 +252,21 @@ func (p simPeer) Call(ctx context.Context, method string, request []byte) ([]byt
 	return *response, nil
 }
 
-// payload is what a numbered record holds.
-func payload(number uint64) []byte {
+// simSharedText ends every record, so that dependent blocks need the bytes of their dictionaries.
+var simSharedText = testenv.Noise("shared", 150)
+
+// payload is what a numbered record of a stream holds.
+func payload(name string, number uint64) []byte {
 	rng := rand.New(rand.NewPCG(number, 7))
-	size := 8 + rng.IntN(300)
-	if rng.IntN(8) == 0 {
+	size := 8 + rng.IntN(150)
+	switch {
+	case number%128 == 0 && name == simWide, number%1024 == 0:
+		size += blockmix.VectorBytes
+	case rng.IntN(8) == 0:
 		size += blockmix.RecordBytes
 	}
-	data := make([]byte, size)
-	for i := range data {
-		data[i] = byte(number >> (8 * (i % 8)))
-	}
-	return data
+	data := bytes.Repeat(binary.LittleEndian.AppendUint64(nil, number), size/8+1)[:size]
+	return append(data, simSharedText[:rng.IntN(len(simSharedText))]...)
 }
 
 // notReady returns why a node of a cluster does not serve, without waiting.

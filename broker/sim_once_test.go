@@ -44,7 +44,7 @@ func (w *simWorld) produce() {
 		todo := make([]simOnce, n)
 		for i := range todo {
 			number := first + uint64(i)
-			todo[i] = simOnce{number, PutRecord{PartitionKey: fmt.Sprint(p.rng.Uint32()), Data: payload(number)}}
+			todo[i] = simOnce{number, PutRecord{PartitionKey: fmt.Sprint(p.rng.Uint32()), Data: payload(name, number)}}
 		}
 		for len(todo) > 0 && w.calm.Err() == nil {
 			todo = p.put(name, todo, floors)

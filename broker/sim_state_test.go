@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -36,7 +37,8 @@ func state(s *storage.Store, m exporter) (rows map[string]string, err error) {
 type simStates struct {
 	hashes   map[simIndex]simHash
 	segments map[simSegment]simSpan
-	compared int // replicas that had an index at which another was seen
+	rows     map[string]blockmix.Stored // by key
+	compared int                        // replicas that had an index at which another was seen
 	trims    int
 }
 
@@ -57,7 +59,7 @@ type simSpan struct{ seen, gone uint64 }
 var simSeed = maphash.MakeSeed()
 
 func newSimStates() *simStates {
-	return &simStates{hashes: map[simIndex]simHash{}, segments: map[simSegment]simSpan{}}
+	return &simStates{hashes: map[simIndex]simHash{}, segments: map[simSegment]simSpan{}, rows: map[string]blockmix.Stored{}}
 }
 
 // trimmed is how many of the segments were seen to go.
@@ -107,6 +109,7 @@ func (s *simStates) note(v *simLife, group uint32, m exporter) (err error) {
 	err = m.Export(snap, func(k, v []byte) error {
 		_, _ = h.Write(k)
 		_, _ = h.Write(v)
+		s.countRow(k, v)
 		if group == 0 || bytes.Compare(k, lo) < 0 || bytes.Compare(k, hi) >= 0 {
 			return nil
 		}

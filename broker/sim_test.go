@@ -17,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/internal/testkit/clustertest"
 	"github.com/runnel-io/runnel/internal/testkit/seeded"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
@@ -108,6 +109,7 @@ type simTally struct {
 	Partial                            int // snapshots that were installed and had left out closed segments
 	ShardMoves                         int
 	Forms                              simForms
+	Stored                             blockmix.Stored
 }
 
 func (y *simTally) add(o simTally) {
@@ -137,6 +139,7 @@ func (y *simTally) add(o simTally) {
 	y.Partial += o.Partial
 	y.ShardMoves += o.ShardMoves
 	y.Forms.add(o.Forms)
+	y.Stored.Add(o.Stored)
 }
 
 // few faults more may come to nothing than a tenth: by chance in a short run.
@@ -145,6 +148,7 @@ const few = 4
 // check fails a run that proves nothing.
 func (y *simTally) check(t *testing.T) {
 	y.Forms.check(t, y.Partitions/simPartitions)
+	checkStored(t, y.Stored, y.Partitions/simPartitions)
 	cuts := y.Partitions + y.Cuts + y.AllCuts
 	faults := cuts + y.Jumps + y.Dozes
 	if effective := y.Harmed + y.Struck + y.Misled + y.Expired; 10*(effective+few) < 9*faults {
@@ -287,6 +291,7 @@ func (w *simWorld) run(seed uint64) (simTally, *simHistory, error) {
 	w.tally.Near, w.tally.Partial = w.register.near, int(w.partial.Load())
 	w.tally.Trimmed, w.tally.Compared = w.states.trims, w.states.compared
 	w.tally.Forms, w.tally.ShardMoves = w.register.seenForms(), int(w.shardMoves.Load())
+	w.tally.Stored = w.states.stored()
 	w.tally.Once, w.tally.Doubted = w.register.once, w.register.doubted
 	w.tally.Acknowledged, w.tally.Read, w.tally.Changed = w.register.acks, w.register.reads, w.register.changes
 	if err = errors.Join(w.register.errors(), err); err != nil {
@@ -384,7 +389,7 @@ func (w *simWorld) form() error {
 		b := w.one(w.rng).life.Load().broker.Load()
 		unsure := false // an attempt may have made it
 		if err := retry("create", func(ctx context.Context) error {
-			err := b.CreateStream(ctx, StreamSpec{Name: name, Shards: 2})
+			err := b.CreateStream(ctx, StreamSpec{Name: name, Shards: 2 + simExtraShards(name)})
 			if unsure && stream.CodeOf(err) == stream.CodeInUse {
 				return nil
 			}

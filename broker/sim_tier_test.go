@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/internal/core/tier/tiertest"
 	"github.com/runnel-io/runnel/internal/lib/fault"
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/internal/testkit/seeded"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/storage"
@@ -142,20 +143,26 @@ func plainDisk(fs storage.FS) storage.FS { return fs }
 // few seconds of records. RUNNEL_SIM_TIER_WORLDS is the number of clusters.
 func TestSimulationWithTier(t *testing.T) {
 	testenv.IntegrationOnly(t)
-	type tally struct{ Evicted, Failed, Served int64 }
+	type tally struct {
+		Evicted, Failed, Served int64
+		Stored                  blockmix.Stored
+	}
 	var evicted, failed, served int64
+	var stored blockmix.Stored
 	worlds := seeded.Run(t, number(t, "RUNNEL_SIM_TIER_WORLDS", testenv.Size(1, 6)), func(t *testing.T, seed uint64) func() (tally, error) {
 		w := newSimWorld(t, seed, plainDisk)
 		w.withTier(func(*simNode) int64 { return 8 << 10 << (seed % 4) })
 		_, _, err := w.run(seed)
 		return func() (tally, error) {
-			return tally{w.tier.evicted.Load(), w.tier.failed.Load(), w.tier.served.Load()}, err
+			return tally{w.tier.evicted.Load(), w.tier.failed.Load(), w.tier.served.Load(), w.states.stored()}, err
 		}
 	})
 	for _, x := range worlds {
 		evicted, failed, served = evicted+x.Evicted, failed+x.Failed, served+x.Served
+		stored.Add(x.Stored)
 	}
-	t.Logf("%d worlds: %d evictions, %d failed requests, %d downloads", len(worlds), evicted, failed, served)
+	t.Logf("%d worlds: %d evictions, %d failed requests, %d downloads, %+v", len(worlds), evicted, failed, served, stored)
+	checkStored(t, stored, len(worlds))
 	if evicted < int64(len(worlds)) || failed+few < int64(len(worlds)) {
 		t.Error("the run has exercised too little")
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 )
 
 // simUpgrade is the plan of a world that is founded at the released format version and finalized in
@@ -36,6 +37,9 @@ func (w *simWorld) upgradeAt(partition int) error {
 	}
 	if seen := w.register.seenForms(); seen != (simForms{}) {
 		return fmt.Errorf("blocks are compressed before the cluster is finalized: %+v", seen)
+	}
+	if stored := w.states.stored(); stored != (blockmix.Stored{}) {
+		return fmt.Errorf("blocks have the forms of version 7 before the cluster is finalized: %+v", stored)
 	}
 	w.upgrade.supports = metadata.ProgramVersion
 	if err := w.cutPower(true); err != nil {

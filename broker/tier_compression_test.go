@@ -3,12 +3,14 @@ package broker
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/core/compression"
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 )
 
 var repetitiveRecord = strings.Repeat("event ", 100)
@@ -70,6 +72,33 @@ func TestTierSettingChangesBeforeEviction(t *testing.T) {
 				t.Errorf("%+v: %s was followed by %v", c, first, names)
 			}
 			n.hasAllRecords()
+		})
+	}
+}
+
+func TestTierKeepsDependentAndVectorBlocks(t *testing.T) {
+	for version, wantStored := range map[uint32]bool{metadata.VersionRepair: false, metadata.VersionStrictAuth: true} {
+		withTieredNode(t, Config{TierLocalAge: time.Hour, Supports: version}, func(t *testing.T, n *tieredNode) {
+			want := map[string]string{}
+			for _, batch := range [][]PutRecord{blockmix.Events("a", 20), {blockmix.Large("large")}, blockmix.Events("b", 20)} {
+				_, err := n.Put(t.Context(), "s", batch)
+				n.must(err)
+				for _, r := range batch {
+					want[r.PartitionKey] = string(r.Data)
+				}
+			}
+			if s, err := blockmix.Scan(n.store); err != nil || s.Dependent > 0 != wantStored || s.Vector > 0 != wantStored {
+				t.Fatalf("format version %d stores %+v: %v", version, s, err)
+			}
+			n.after(30*time.Minute, "an upload", func(s TierStats) bool { return s.RemoteObjects == 1 })
+			n.after(time.Hour, "an eviction", allEvicted)
+			got := map[string]string{}
+			for _, r := range n.readStream("s") {
+				got[r.key] = r.data
+			}
+			if !maps.Equal(got, want) {
+				t.Errorf("format version %d: the %d records differ from the %d that were put", version, len(got), len(want))
+			}
 		})
 	}
 }
