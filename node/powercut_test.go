@@ -56,7 +56,7 @@ const lifeCuts = 100
 
 func aLife(t *testing.T, rng *rand.Rand, cuts int) {
 	t.Helper()
-	c := &cutter{rng: rng, fs: storage.NewCrashableMem(), ledger: newLedger(), keys: clustertest.Keys(t), forms: blockmix.Counts{}}
+	c := &cutter{rng: rng, fs: storage.NewCrashableMem(), ledger: newLedger(), keys: clustertest.Keys(t), groups: 2, forms: blockmix.Counts{}}
 	for i := range cuts {
 		if err := c.cycle(t.Context(), i); err != nil {
 			if isViolation(err) {
@@ -68,6 +68,9 @@ func aLife(t *testing.T, rng *rand.Rand, cuts int) {
 	t.Logf("%d records acknowledged, %d sent; cuts amid %d starts and %d stops, %d reshards", len(c.ledger.acked), len(c.ledger.sent), c.starts, c.stops, c.reshards)
 	if err := c.forms.Want(blockmix.Forms...); err != nil && cuts > len(blockmix.Forms) {
 		t.Error(err)
+	}
+	if min(c.stored.Dependent, c.stored.Vector) == 0 && cuts > len(blockmix.Forms) {
+		t.Errorf("dependent and vector blocks must both live through a cut: %+v", c.stored)
 	}
 	if len(c.ledger.acked) < cuts {
 		t.Errorf("only %d records were acknowledged: the load did not load", len(c.ledger.acked))
@@ -100,7 +103,9 @@ type cutter struct {
 	fs     *storage.MemFS
 	ledger *ledger
 	keys   keyring.KMS     // if set, each cycle stores another form of block
+	groups int             // of shards; 0 for the default
 	forms  blockmix.Counts // has the forms that were read after a cut
+	stored blockmix.Stored // what the store had after a cut
 
 	starts, stops, reshards int          // amid how many of them the power was cut
 	stuck                   atomic.Value // what all goroutines did when a cycle took too long
@@ -138,7 +143,12 @@ func (c *cutter) cycle(ctx context.Context, i int) error {
 	return c.load(ctx, n, p)
 }
 
-func (c *cutter) countForms(ctx context.Context, b *broker.Broker) error {
+func (c *cutter) countForms(ctx context.Context, b *broker.Broker) (err error) {
+	if min(c.stored.Dependent, c.stored.Vector) == 0 {
+		if c.stored, err = blockmix.Scan(b.Cluster().Store()); err != nil {
+			return err
+		}
+	}
 	if len(c.forms) == len(blockmix.Forms) {
 		return nil
 	}
@@ -156,19 +166,41 @@ func (c *cutter) useForm(ctx context.Context, b *broker.Broker, form blockmix.Fo
 	if err := errors.Join(whenActive(ctx, b), form.Set(ctx, b, cutStream), whenActive(ctx, b)); err != nil {
 		return err
 	}
-	text := c.ledger.note("form", strings.Repeat("-", blockmix.RecordBytes))
-	results, err := b.Put(ctx, cutStream, []broker.PutRecord{{PartitionKey: "form", Data: []byte(text)}})
-	if err != nil {
+	err := c.putEach(ctx, b, strings.Repeat("-", blockmix.RecordBytes), "form")
+	if err != nil || form != blockmix.Fast {
 		return err
 	}
-	if results[0].Err == nil {
-		c.ledger.ack(text, results[0].Sequence)
+	return errors.Join(c.putEach(ctx, b, strings.Repeat("-", blockmix.VectorBytes), "form"), c.putEach(ctx, b, sharedText, keysOf("form", 20)...))
+}
+
+// sharedText does not shrink alone, so blocks that repeat it need their dictionary.
+var sharedText = testenv.NoiseText("shared", 100)
+
+func keysOf(worker string, count int) []string {
+	keys := make([]string, count)
+	for i := range keys {
+		keys[i] = fmt.Sprint(worker, "-", i)
 	}
-	return results[0].Err
+	return keys
+}
+
+// putEach puts a record with the text for each key, in one call.
+func (c *cutter) putEach(ctx context.Context, b *broker.Broker, text string, keys ...string) error {
+	records := make([]broker.PutRecord, len(keys))
+	for i, key := range keys {
+		records[i] = broker.PutRecord{PartitionKey: key, Data: []byte(c.ledger.note(key, text))}
+	}
+	results, err := b.Put(ctx, cutStream, records)
+	for i, r := range results {
+		if err = errors.Join(err, r.Err); r.Err == nil {
+			c.ledger.ack(string(records[i].Data), r.Sequence)
+		}
+	}
+	return err
 }
 
 func (c *cutter) start(ctx context.Context, fs storage.FS) (*Node, error) {
-	n, err := Start(ctx, Config{DataDir: "data", FS: fs, Keys: c.keys})
+	n, err := Start(ctx, Config{DataDir: "data", FS: fs, Keys: c.keys, Broker: broker.Config{DataGroups: c.groups}})
 	if err != nil {
 		return nil, startFault(err)
 	}
@@ -217,7 +249,7 @@ func (c *cutter) resume(p *plug) {
 }
 
 func create(ctx context.Context, n *Node) error {
-	if err := n.Broker().CreateStream(ctx, broker.StreamSpec{Name: cutStream, Shards: 3, RetentionHours: 24}); err != nil {
+	if err := n.Broker().CreateStream(ctx, broker.StreamSpec{Name: cutStream, Shards: 6, RetentionHours: 24}); err != nil {
 		return err
 	}
 	return whenActive(ctx, n.Broker())
@@ -282,9 +314,14 @@ func (c *cutter) load(ctx context.Context, n *Node, p *plug) error {
 		rng := rand.New(rand.NewPCG(c.rng.Uint64(), 2))
 		wg.Go(func() { c.work(running, n.Broker(), fmt.Sprintf("w%d", w), size, rng, acked) })
 	}
+	wg.Go(func() { // so that cuts meet packs with dictionaries
+		for running.Err() == nil && c.putEach(running, n.Broker(), sharedText, keysOf("wide", 10)...) == nil {
+			acked()
+		}
+	})
 	if c.rng.IntN(6) == 0 {
 		c.reshards++
-		target := 2 + c.rng.IntN(4)
+		target := 4 + c.rng.IntN(5)
 		wg.Go(func() { _, _ = n.Broker().UpdateShardCount(running, cutStream, target) }) // may be refused: it is under way already
 	}
 	var err error
