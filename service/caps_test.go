@@ -141,6 +141,37 @@ func TestCapCountsCompressedBytes(t *testing.T) {
 	})
 }
 
+func TestSizesAndCapsCountDependentAndVectorBlocks(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		u := newCapUser(t, testcluster.Start(t, broker.Config{DataGroups: 1}))
+		for name, batch := range map[string][]broker.PutRecord{"dependent": blockmix.Events("", 500), "vector": {blockmix.Large("large")}} {
+			testcluster.Create(t, u.c, name, 100)
+			u.setCap(name, capBytes, false)
+			var put int64
+			for full := false; !full && put < 10*capBytes; time.Sleep(2 * time.Second) { // A put counts in full until the next measurement.
+				results, err := u.node.Broker().Put(t.Context(), name, batch)
+				u.must(nil, err)
+				for i, r := range results {
+					if full = full || caps.IsStorageError(r.Err); r.Err == nil {
+						put += int64(len(batch[i].PartitionKey) + len(batch[i].Data))
+					}
+				}
+			}
+			resp, err := u.c.Caps().GetStreamSize(t.Context(), &runnelv1.GetStreamSizeRequest{Stream: name})
+			u.must(nil, err)
+			size := resp.GetSize()
+			if put < capBytes*3/2 || size.GetBytes() < capBytes*7/8 || size.GetBytes() > capBytes*9/8 {
+				t.Errorf("%s: a cap of %d bytes took records of %d bytes, which are stored in %d", name, capBytes, put, size.GetBytes())
+			}
+			if plain := size.GetUncompressedBytes(); plain < put || plain > put*9/8 {
+				t.Errorf("%s: records of %d bytes have the uncompressed size %d", name, put, plain)
+			}
+		}
+		u.must(nil, blockmix.WantStored(u.node.Broker().Cluster().Store()))
+	})
+}
+
 func TestCapThrottlesUntilThereIsRoom(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {

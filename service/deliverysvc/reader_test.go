@@ -1,9 +1,11 @@
 package deliverysvc
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"reflect"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,8 +13,11 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/lib/frames"
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
+	"github.com/runnel-io/runnel/internal/testkit/testbroker"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -124,4 +129,34 @@ func TestBrokerRereadsABlockThatCannotBeExpanded(t *testing.T) {
 	if _, _, err := r.Next(t.Context()); err == nil || err.Error() != reported.Error() || r.Position() != 7 {
 		t.Errorf("at %d: %v", r.Position(), err)
 	}
+}
+
+func TestDirectReaderReadsDependentAndVectorBlocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := testbroker.Start(t)
+		n.Create("s", 24)
+		records := append(blockmix.Events("", 200), blockmix.Large("large"))
+		results, err := n.Broker.Put(t.Context(), "s", records)
+		n.Must(errors.Join(err, blockmix.WantStored(n.Broker.Cluster().Store())))
+		want := map[uint32][]delivery.Record{}
+		for i, r := range results {
+			want[r.Shard] = append(want[r.Shard], delivery.Record{Data: records[i].Data, Sequence: r.Sequence})
+		}
+		d := directReads{memory: newReadMemory(memory.NewShare(64 << 20))}
+		d.subscribe = func(ctx context.Context, name, shard string, from broker.From, terms broker.Terms) (subscription, error) {
+			if !terms.AcceptCompressed || !compression.AcceptsVector(ctx) {
+				t.Error("the reader leaves the expansion to the broker")
+			}
+			return n.Broker.SubscribeOn(ctx, name, shard, from, terms)
+		}
+		for shard, want := range want {
+			r, err := d.Subscribe(t.Context(), "s", stream.ShardName(shard), client.Horizon())
+			n.Must(err)
+			got, _, err := r.Next(t.Context())
+			if !slices.EqualFunc(got, want, func(a, b delivery.Record) bool { return a.Sequence == b.Sequence && bytes.Equal(a.Data, b.Data) }) {
+				t.Errorf("shard %d: the %d records differ from the %d that were put: %v", shard, len(got), len(want), err)
+			}
+			r.Close()
+		}
+	})
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/core/spans"
+	"github.com/runnel-io/runnel/internal/testkit/blockmix"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/node"
@@ -289,5 +290,23 @@ func TestWhatDependsOnTheName(t *testing.T) {
 		if got := w.contents("s")[group+" in 0"]; err != nil || got != "2 false []" {
 			t.Errorf("the delivery stream's checkpoint is %v, %v", got, err)
 		}
+	})
+}
+
+func TestDependentAndVectorBlocksReturn(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := start(t, 1)
+		testcluster.Create(t, w.client, "s", 12)
+		for _, increment := range []string{"first", "second"} {
+			_, err := w.broker.Put(t.Context(), "s", append(blockmix.Events(increment, 50), blockmix.Large(increment)))
+			w.must(err)
+			w.backup()
+		}
+		w.must(blockmix.WantStored(w.broker.Cluster().Store()))
+		res, err := w.restore(w.find("s"), "copy")
+		if w.must(err); res.Records != 2*51 {
+			t.Errorf("restored %d records, want %d", res.Records, 2*51)
+		}
+		w.wantContents("copy", w.contents("s"))
 	})
 }
