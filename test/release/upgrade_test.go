@@ -57,10 +57,12 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	u.store("released", 0, 1)
 	records.createWideStreams(u.connect(0))
 	records.createMixedStream(u.connect(0))
+	records.createEventStream(u.connect(0))
 
 	u.replace(0, current)
 	u.exerciseMixed("minority", 0, 1)
 	records.putWide(u.connect(0))
+	records.putEvents(u.connect(0))
 	u.replace(1, current)
 	if r.format < newest {
 		u.checkFinalizeIsRejected(newest, 0, 2)
@@ -95,6 +97,7 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	if !r.compresses() {
 		u.checkNothingIsCompressed(records)
 	}
+	u.checkNewBlockForms(records, r.format >= vectorFormat)
 
 	u.step("finalize")
 	// The leader may not have heard from the last node yet.
@@ -105,6 +108,7 @@ func testRollingUpgrade(t *testing.T, r release, current processes.Program) {
 	u.store("finalized", 1, 2)
 	records.putWide(u.connect(1))
 	u.putEveryForm(records)
+	u.checkNewBlockForms(records, true)
 	u.recordVideo()
 	if !r.hasServices() {
 		u.checkSQLRuns(1)

@@ -1,7 +1,7 @@
-// Command clientread prints the data of a stream's first shard twice: as the Go client reads it, and as
+// Command clientread prints the data of a shard twice: as the Go client reads it, and as
 // a subscription delivers it. It is compiled against each release, so it must use only what the first exports.
 //
-//	clientread ADDRESS STREAM KEY SECRET
+//	clientread ADDRESS STREAM SHARD KEY SECRET
 package main
 
 import (
@@ -14,11 +14,8 @@ import (
 	"github.com/runnel-io/runnel/client"
 )
 
-const (
-	shard = "shardId-000000000000"
-	// credit is less than the test's records, so the client and the node must count it alike.
-	credit = 64 << 10
-)
+// credit is less than the test's records, so the client and the node must count it alike.
+const credit = 64 << 10
 
 func main() {
 	if err := run(context.Background(), os.Args[1:]); err != nil {
@@ -27,10 +24,11 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) error {
-	if len(args) != 4 {
-		return errors.New("usage: clientread ADDRESS STREAM KEY SECRET")
+	if len(args) != 5 {
+		return errors.New("usage: clientread ADDRESS STREAM SHARD KEY SECRET")
 	}
-	c, err := client.New(args[0], client.WithGivenNodes(), client.WithKey(args[2], args[3], ""))
+	shard := args[2]
+	c, err := client.New(args[0], client.WithGivenNodes(), client.WithKey(args[3], args[4], ""))
 	if err != nil {
 		return err
 	}
