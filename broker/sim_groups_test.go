@@ -232,7 +232,7 @@ func TestGroupIsNotDescribedWithoutChildren(t *testing.T) {
 		}))
 		w.net.Link(b.cluster.NodeID(), other, simnet.Refused)
 		w.net.Link(other, b.cluster.NodeID(), simnet.Refused)
-		if g, err := b.ConsumerGroup(t.Context(), simConsumed, simGroup); len(g.Shards) != 2 || err != nil {
+		if g, err := b.ConsumerGroup(t.Context(), simConsumed, simGroup); len(g.Shards) != 2+simExtraShards(simConsumed) || err != nil {
 			t.Fatalf("while all shards are open: %+v, %v", g, err)
 		}
 		s, _ := b.meta.Stream(simConsumed)

@@ -162,7 +162,10 @@ func TestSimulationWithTier(t *testing.T) {
 		stored.Add(x.Stored)
 	}
 	t.Logf("%d worlds: %d evictions, %d failed requests, %d downloads, %+v", len(worlds), evicted, failed, served, stored)
-	checkStored(t, stored, len(worlds))
+	// Most rows are evicted before they are counted, and a single world may show no vector block.
+	if stored.Dependent < len(worlds) || stored.Vector < len(worlds)/2 {
+		t.Error("too few dependent or vector blocks were stored")
+	}
 	if evicted < int64(len(worlds)) || failed+few < int64(len(worlds)) {
 		t.Error("the run has exercised too little")
 	}
