@@ -18,6 +18,10 @@ const (
 	largeCallBytes = 16 << 10
 	lingerCommits  = 3
 
+	// Once callsForGap calls are queued, a silence of silentGaps mean gaps between them ends the wait.
+	callsForGap = 4
+	silentGaps  = 3
+
 	// After waits in vain, the pauses are 0, firstPause, and then four times longer each, up to maxPause.
 	firstPause = 100 * time.Millisecond
 	maxPause   = 10 * time.Second
@@ -34,6 +38,7 @@ type linger struct {
 
 	// These describe the calls that arrived since the last entry. deadline is zero if there are none.
 	first, last, deadline time.Time
+	calls                 int
 	held                  bool // an entry could have been proposed, but has waited
 
 	company time.Time // when a call last arrived while another was unanswered
@@ -49,10 +54,11 @@ func (l *linger) arrived(now time.Time, bytes int64, shards int, others bool) {
 	}
 	due := now.Add(min(allowed, maxLinger))
 	if l.deadline.IsZero() {
-		l.first, l.deadline = now, due
+		l.first, l.deadline, l.calls = now, due, 0
 	} else if due.Before(l.deadline) {
 		l.deadline = due
 	}
+	l.calls++
 	if l.last = now; others {
 		l.company = now
 	}
@@ -63,11 +69,16 @@ func (l *linger) hurry(now time.Time) { l.first, l.last, l.deadline, l.held = no
 
 // remaining returns how much longer an entry that is not full should wait.
 func (l *linger) remaining(now time.Time) time.Duration {
-	if !now.Before(l.deadline) || now.Before(l.resume) || now.Sub(l.company) > companyLasts {
+	wait := l.deadline.Sub(now)
+	if l.calls >= callsForGap {
+		meanGap := l.last.Sub(l.first) / time.Duration(l.calls-1)
+		wait = min(wait, silentGaps*meanGap-now.Sub(l.last))
+	}
+	if wait <= 0 || now.Before(l.resume) || now.Sub(l.company) > companyLasts {
 		return 0
 	}
 	l.held = true
-	return l.deadline.Sub(now)
+	return wait
 }
 
 // proposed judges the wait that an entry has ended. Calls that did not fit into it keep the deadline.
