@@ -183,10 +183,10 @@ func TestIncompressibleStreamIsTriedRarely(t *testing.T) {
 func TestOnlyAFullEntryOverlapsACompressedOne(t *testing.T) {
 	bubble(t, Config{}, func(r *rig) {
 		r.holding(true)
-		for i, want := range []int{1, 0, 1} {
-			r.start(r.Context(), compressed(batch(0, "text", 300, 1000), frames.Fast))
+		for i, want := range []int{1, 0, 0, 0, 0, 1} { // an entry of four times 512 KiB is full
+			r.start(r.Context(), compressed(batch(uint32(i%3), "text", 400, 1000), frames.Fast))
 			if got := len(r.log()); got != want {
-				r.Fatalf("put %d of 300 KB caused %d entries, want %d", i+1, got, want)
+				r.Fatalf("put %d of 400 KB caused %d entries, want %d", i+1, got, want)
 			}
 		}
 	})

@@ -26,8 +26,10 @@ const (
 	firstPause = 100 * time.Millisecond
 	maxPause   = 10 * time.Second
 
-	// companyLasts is how long the proposer remembers that calls overlapped. Those of a lone caller never do.
-	companyLasts = 10 * time.Second
+	// Lingering needs calls that overlap, which those of a lone caller never do. The proposer remembers an overlap
+	// for companyLasts. Evenly spaced calls overlap only while one waits, so one of them is held each trialInterval.
+	companyLasts  = 10 * time.Second
+	trialInterval = time.Minute
 
 	commitsAveraged = 8
 )
@@ -41,7 +43,8 @@ type linger struct {
 	calls                 int
 	held                  bool // an entry could have been proposed, but has waited
 
-	company time.Time // when a call last arrived while another was unanswered
+	company time.Time // until when calls are taken to overlap
+	trial   time.Time // when the next call may be held to find that out
 	resume  time.Time // the end of the pause
 	pause   time.Duration
 }
@@ -58,10 +61,13 @@ func (l *linger) arrived(now time.Time, bytes int64, shards int, others bool) {
 	} else if due.Before(l.deadline) {
 		l.deadline = due
 	}
-	l.calls++
-	if l.last = now; others {
-		l.company = now
+	switch {
+	case others:
+		l.company = now.Add(companyLasts)
+	case now.After(l.company) && now.After(l.trial) && now.Sub(l.last) < due.Sub(now):
+		l.company, l.trial = due, now.Add(trialInterval)
 	}
+	l.last, l.calls = now, l.calls+1
 }
 
 // hurry ends the wait, for a call that must not be held up.
@@ -74,7 +80,7 @@ func (l *linger) remaining(now time.Time) time.Duration {
 		meanGap := l.last.Sub(l.first) / time.Duration(l.calls-1)
 		wait = min(wait, silentGaps*meanGap-now.Sub(l.last))
 	}
-	if wait <= 0 || now.Before(l.resume) || now.Sub(l.company) > companyLasts {
+	if wait <= 0 || now.Before(l.resume) || !now.Before(l.company) {
 		return 0
 	}
 	l.held = true

@@ -79,13 +79,25 @@ func TestSinglePutsNeverLinger(t *testing.T) {
 	})
 }
 
-func TestLoneCallerNeverLingers(t *testing.T) {
+func TestLoneCallerLingersOnceAMinute(t *testing.T) {
 	withTraffic(t, func(tr *traffic) {
-		for range 300 {
+		for began := time.Now(); time.Since(began) < trialInterval*3/2; time.Sleep(20 * time.Millisecond) {
 			tr.put(30)
 		}
-		if longest := slices.Max(tr.latencies); longest != commitTime {
-			t.Errorf("a call took %v", longest)
+		if waited := slices.DeleteFunc(tr.latencies, func(d time.Duration) bool { return d == commitTime }); len(waited) != 2 {
+			t.Errorf("these calls have waited: %v", waited)
+		}
+	})
+}
+
+func TestEvenlySpacedCallsShareEntries(t *testing.T) {
+	withTraffic(t, func(tr *traffic) {
+		for range 100 {
+			time.Sleep(20 * time.Millisecond)
+			tr.calls.Go(func() { tr.put(30) })
+		}
+		if tr.calls.Wait(); len(tr.log()) > 52 {
+			t.Error("the calls do not share entries")
 		}
 	})
 }

@@ -36,6 +36,7 @@ var upward = map[string][]string{
 	"client/clienttest": {"node"},
 
 	// The tests of several folders share these, and outside internal/ their names would be frozen.
+	"internal/testkit/blockmix":    {"storage"},
 	"internal/testkit/clustertest": {"broker/metadata", "cluster", "raftlog", "storage"},
 	"internal/testkit/simcluster":  {"broker", "cluster", "raftlog", "storage"},
 	"internal/testkit/testbroker":  {"kv", "broker", "cluster", "raftlog", "storage"},
