@@ -110,6 +110,27 @@ func TestPollsFallBackToReads(t *testing.T) {
 	}
 }
 
+func TestPollResponseCountsWholeBlocks(t *testing.T) {
+	block, err := stream.ParseBlock(stream.AppendBlock(nil, stream.BlockHeader{First: 1}, []stream.Record{{}, {Data: make([]byte, maxPollBytes)}}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		b := &polled{read: func(req broker.ReadRequest) (broker.Part, error) {
+			time.Sleep(time.Microsecond)
+			return broker.Part{Next: req.From + 1, Records: 1, Blocks: []broker.ReadBlock{{Block: block, First: 1, Last: 1}}}, nil
+		}}
+		other := b.serve(t, true)
+		var callers sync.WaitGroup
+		for from := range 12 {
+			callers.Go(func() { mustPoll(t, other, from) })
+		}
+		if callers.Wait(); b.reads.Load() == 0 || b.polls.Load()+b.reads.Load() != 12 {
+			t.Errorf("%d polls and %d reads", b.polls.Load(), b.reads.Load())
+		}
+	})
+}
+
 func TestThrottledPollIsNotRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &polled{read: func(broker.ReadRequest) (broker.Part, error) {

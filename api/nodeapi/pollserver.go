@@ -67,7 +67,9 @@ func (s *pollServer) serve(call nodev1.PollService_PollServer) error {
 			if resp.Results[i] = declined; bytes < maxPollResponseBytes {
 				resp.Results[i] = s.read(ended, poll)
 			}
-			bytes += int(resp.Results[i].GetBytes())
+			for _, b := range resp.Results[i].GetBlocks() { // which are whole, however few records are taken
+				bytes += len(b.GetBlock())
+			}
 		}
 		if err := call.Send(resp); err != nil {
 			return err

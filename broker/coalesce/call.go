@@ -110,7 +110,7 @@ func (c *Coalescer) enqueue(k *call) error {
 		return errOverloaded
 	}
 	if k.command == nil {
-		c.linger.arrived(time.Now(), k.bytes, len(k.batches), c.bytes > 0)
+		c.linger.arrived(time.Now(), k.bytes, k.batches, c.bytes > 0)
 	} else {
 		c.linger.hurry(time.Now())
 	}

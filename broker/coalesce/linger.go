@@ -14,7 +14,7 @@ const (
 	// A call may wait lingerPerShard for each shard after its first. A call that spreads over many shards comes
 	// from a producer that batches, and makes small blocks, for which the fixed costs weigh most.
 	lingerPerShard = 1500 * time.Microsecond
-	// A call of at least largeCallBytes may wait for lingerCommits mean commit times, which grow with the load.
+	// Several records of at least largeCallBytes together may wait for lingerCommits mean commit times, which grow with the load.
 	largeCallBytes = 16 << 10
 	lingerCommits  = 3
 
@@ -49,10 +49,10 @@ type linger struct {
 	pause   time.Duration
 }
 
-// arrived notes a call with records of so many bytes and shards. If others is set, some call is unanswered.
-func (l *linger) arrived(now time.Time, bytes int64, shards int, others bool) {
-	allowed := time.Duration(shards-1) * lingerPerShard
-	if bytes >= largeCallBytes {
+// arrived notes a call whose batches have so many bytes. If others is set, some call is unanswered.
+func (l *linger) arrived(now time.Time, bytes int64, batches []Batch, others bool) {
+	allowed := time.Duration(len(batches)-1) * lingerPerShard
+	if bytes >= largeCallBytes && (len(batches) > 1 || len(batches[0].Records) > 1) {
 		allowed = max(allowed, lingerCommits*l.meanCommit)
 	}
 	due := now.Add(min(allowed, maxLinger))

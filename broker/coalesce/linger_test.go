@@ -36,7 +36,7 @@ func withTraffic(t *testing.T, f func(*traffic)) {
 func (tr *traffic) put(shards int) {
 	var batches []Batch
 	for i := range uint32(shards) {
-		batches = append(batches, batch(i, "r", 1, 100))
+		batches = append(batches, batch(i, "r", 1, 20<<10/shards))
 	}
 	began := time.Now()
 	if _, err := tr.c.Append(context.Background(), batches); err != nil {

@@ -142,7 +142,8 @@ func (h *held) answer() (*stream.DataKey, error) {
 // usable tells whether the key may be used although nobody confirms it.
 func (h *held) usable(now time.Duration) bool { return h.key != nil && now-h.confirmed < grace }
 
-// await waits for an answer, and makes do with the old key if it does not come.
+// await waits for an answer, and makes do with the old key if it does not come. A caller that stops waiting
+// earlier gets no key, or it could use one that has been disabled.
 func (k *Keys) await(ctx context.Context, h *held, asked chan struct{}, wait time.Duration) (*stream.DataKey, error) {
 	late := time.NewTimer(wait)
 	defer late.Stop()
@@ -159,7 +160,7 @@ func (k *Keys) await(ctx context.Context, h *held, asked chan struct{}, wait tim
 		return h.answer()
 	}
 	h.silent = h.silent || h.asked == asked && ctx.Err() == nil
-	if !h.usable(k.cfg.Elapsed()) {
+	if ctx.Err() != nil || !h.usable(k.cfg.Elapsed()) {
 		return nil, errUnanswered
 	}
 	return h.key, nil

@@ -177,6 +177,23 @@ func TestAHastyCallerSpoilsNothingForOthers(t *testing.T) {
 	})
 }
 
+func TestCallerThatDoesNotWaitGetsNoUnconfirmedKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := start(t)
+		f.has(t)
+		f.slow.Store(int64(time.Millisecond))
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := f.get(ended); err != nil {
+			t.Errorf("a confirmed key: %v", err)
+		}
+		time.Sleep(2 * confirmEvery)
+		if _, err := f.get(ended); stream.CodeOf(err) != stream.CodeKeyThrottled {
+			t.Errorf("a key that may have been disabled: %v", err)
+		}
+	})
+}
+
 // took is how long a call waits for its key.
 func (f *fixture) took(t *testing.T) time.Duration {
 	t.Helper()

@@ -22,8 +22,10 @@ type waiter struct {
 	done   chan error // gets nil when the record has been queued
 }
 
+// hasRoom is always true of an empty buffer. Config.Compress can enlarge a record beyond the whole buffer, and
+// that record must fail instead of blocking all others.
 func (p *Producer) hasRoom(r *pending) bool {
-	return p.buffer.records < p.cfg.BufferRecords && p.buffer.bytes+int64(r.record.Size()) <= p.cfg.BufferBytes
+	return p.buffer.records == 0 || p.buffer.records < p.cfg.BufferRecords && p.buffer.bytes+int64(r.record.Size()) <= p.cfg.BufferBytes
 }
 
 // accept queues a copy of a record, or returns the waiter that holds it.

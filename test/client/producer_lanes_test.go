@@ -10,6 +10,7 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/clienttest"
+	"github.com/runnel-io/runnel/client/packing"
 	"github.com/runnel-io/runnel/client/producer"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
@@ -110,4 +111,17 @@ func testLanesFollowTheBacklog(t *testing.T, cfg producer.Config, resizes bool) 
 	if len(got) != sent {
 		t.Errorf("%d of %d records are stored: %+v", len(got), sent, p.Summary())
 	}
+}
+
+// Compress must escape data that looks compressed, which enlarges it.
+func TestRecordThatOutgrowsTheBufferFails(t *testing.T) {
+	n := clienttest.Start(t)
+	n.Create("s", 1)
+	p := newProducer(t, n.Client(), "s", producer.Config{Compress: true, BufferBytes: stream.MaxRecordBytes})
+	data := testenv.Noise("large", stream.MaxRecordBytes-1)
+	copy(data, packing.Compress(make([]byte, 1000)))
+	if r := put(t, p, client.Record{PartitionKey: "k", Data: data}).Wait(testContext(t)); stream.CodeOf(r.Err) != stream.CodeValidation {
+		t.Errorf("got %v", r.Err)
+	}
+	store(t, p, "next")
 }
