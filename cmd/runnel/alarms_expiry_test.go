@@ -70,8 +70,8 @@ func TestEarlyExpiryAlarms(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 		}
-		mustRun(t, "stream create s --shards 3", putOne, "function trigger set f s", "delivery create d --from s --to lake --buffer-for 0s",
-			"app create a"+selectAll, "cap stream s --size 1MiB --when-full expire")
+		mustRun(t, "stream create s --shards 3 --compression none", putOne, "function trigger set f s",
+			"delivery create d --from s --to lake --buffer-for 0s", "app create a"+selectAll, "cap stream s --size 1MiB --when-full expire")
 		putSix()
 		if got, _ := overtakenReaders(t); len(got) > 0 {
 			t.Errorf("readers that keep up are reported: %q", got)

@@ -21,7 +21,7 @@ func TestCap(t *testing.T) {
 	}
 	shows("stream create orders --region eu-west-1", "created")
 	for range 4 {
-		must(t, testenv.NoiseText("", 512<<10), "put", "orders", "--random-key", "--region", "eu-west-1")
+		must(t, testenv.NoiseLine("", 512<<10), "put", "orders", "--random-key", "--region", "eu-west-1")
 	}
 	shows("cap stream orders --region eu-west-1 --size 1MiB", `2.0 MiB +1.0 MiB \(throttle\)`)
 	shows("stream list", `2.0 MiB +1.0 MiB \(throttle\)`)

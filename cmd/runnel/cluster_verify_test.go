@@ -21,7 +21,7 @@ import (
 )
 
 // largeRecord fills most of a new journal, so it can be found there even if it is encrypted.
-var largeRecord = testenv.NoiseText("", 400_000) + "\n"
+var largeRecord = testenv.NoiseLine("", 400_000) + "\n"
 
 func damageLargeRecord(t *testing.T, dir string) {
 	t.Helper()

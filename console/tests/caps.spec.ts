@@ -1,11 +1,10 @@
-import { randomBytes } from "node:crypto";
 import { expect, screenshots, test } from "./fixtures";
 
 test("shows a stream's stored size and its cap", async ({ page, startNode }) => {
   const node = await startNode("--quotas", "off");
-  await node.cli(["stream", "create", "orders"]);
-  // Caps count stored bytes, so these lines of 512 KiB must not compress.
-  const lines = Array.from({ length: 4 }, () => `${randomBytes(384 << 10).toString("base64")}\n`);
+  // Caps count stored bytes, so these lines of 512 KiB must not be compressed.
+  await node.cli(["stream", "create", "orders", "--compression", "none"]);
+  const lines = Array.from({ length: 4 }, () => `${"x".repeat(512 << 10)}\n`);
   await node.cli(["put", "orders", "--random-key"], { input: lines.join("") });
   await node.cli(["cap", "stream", "orders", "--size", "1MiB"]);
 

@@ -79,7 +79,7 @@ func TestLargestRecordPassesASmallBudget(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, w *world) {
 		w.budget = memory.NewShare(1 << 20)
 		w.Must(w.Broker.SetMaxRecordSize(w.ctx, "s", stream.MaxRecordBytes>>10))
-		want := []string{"small", testenv.NoiseText("large", stream.MaxRecordBytes-32), "last"}
+		want := []string{"small", testenv.NoiseLine("large", stream.MaxRecordBytes-32), "last"}
 		for _, data := range want {
 			w.Put("s", data)
 		}
