@@ -255,6 +255,9 @@ func TestDeletionCommitsOnFullDisks(t *testing.T) {
 				if err := c.nodes[0].Broker().DeleteStream(testTime(t), "big", false); err != nil {
 					t.Fatal(err)
 				}
+				if !slices.Contains(s.full, 0) {
+					c.leave(sizedDiskBytes/6, 0) // with more room, a freed file may stay as a spare for half an hour
+				}
 				c.await("the records leave the disk", func() error {
 					if used := bytesBelow(c.disks[0], "data"); used > 1<<20 {
 						return fmt.Errorf("%d bytes are in use", used)
