@@ -10,22 +10,23 @@ source .ci/env
 
 # Each function that has a name in this list is one benchmark.
 all=(
-	streams matched usual delayed baseline
+	streams json_puts usual delayed baseline
 	kinesalite parquet replay replay_cold replay_large replay_tiered latency growth idle failover
 	key_value tables buckets sql sql_latency sql_scaling queries trino sensors partitions queues functions jobs video mirrors
 	million_partitions stacks start client console repair generator codecs drills
 )
 
 streams() { peers -quick -length 4s; }
-matched() { peers -only waiting-json,buffered-json,batch-dense -rounds 3 -warm 1s -length 4s; }
+json_puts() { peers -only batch-json,put-records-json,waiting-json,buffered-json,batch-dense -rounds 3 -warm 1s -length 4s; }
 delayed() { peers -only delayed-json -rounds 5 -warm 1s -length 4s; }
 
 # Each measurement lasts 30 s, which is how long Linux keeps Kafka's pages dirty. Shorter ones overstate its disk bytes.
-usual() { peers_and_baseline -only usual-200,usual-1000,usual-200-dense,empty-polls -rounds 3 -warm 1s -length 10s; }
+usual() { peers -only usual-200,usual-1000 -rounds 3 -warm 1s -length 10s; }
 
 baseline() {
-	peers_and_baseline -only lone,single,batch,batch-json,put-records-json -rounds 5 -warm 1s -length 3s \
-		-systems "Runnel, 3 nodes;Runnel, 3 nodes, strict auth;Baseline, 3 nodes;Baseline, 3 nodes, strict auth"
+	local systems="Runnel, 3 nodes;Runnel, 3 nodes, strict auth;Runnel, 3 nodes, quotas"
+	peers_and_baseline -only lone,single,batch,put-records-json,usual-200,usual-1000,usual-200-dense,empty-polls \
+		-rounds 3 -warm 1s -length 3s -systems "$systems;${systems//Runnel/Baseline}"
 }
 
 kinesalite() { peers -only put-records -rounds 3 -warm 1s -length 4s -fill 700; }

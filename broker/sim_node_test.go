@@ -216,6 +216,9 @@ func (p simPeer) put(ctx context.Context, records []PutRecord, put func(ctx cont
 	for i, r := range records {
 		own[i] = r
 		own[i].Data = slices.Clone(r.Data)
+		if r.ExplicitHashKey != nil {
+			own[i].ExplicitHashKey = new(*r.ExplicitHashKey)
+		}
 	}
 	results := new([]PutResult)
 	begun, err := p.do(ctx, func(ctx context.Context, b Local) (err error) {
