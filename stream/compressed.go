@@ -70,7 +70,15 @@ func (b Block) Expand(expand func(dst, body []byte) error) (Block, error) {
 	if _, err := parse(b.b); err != nil {
 		return Block{}, err
 	}
-	out := make([]byte, b.ExpandedSize())
+	return b.ExpandInto(make([]byte, b.ExpandedSize()), expand)
+}
+
+// ExpandInto is like Expand, but the result aliases out, which must have ExpandedSize bytes. b must be
+// compressed, and its checksum must have been verified just before.
+func (b Block) ExpandInto(out []byte, expand func(dst, body []byte) error) (Block, error) {
+	if !b.Compressed() || b.Sealed() || len(out) != b.ExpandedSize() {
+		return Block{}, Errorf(CodeCorrupt, "block of %d bytes cannot be expanded into %d bytes", len(b.b), len(out))
+	}
 	end := len(out) - blockSumSize
 	copy(out, b.b[:blockHeaderSize])
 	out[2] = 0
