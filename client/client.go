@@ -15,8 +15,10 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/runnel-io/runnel/internal/lib/bufpool"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -129,6 +131,7 @@ func (c *config) dialOptions(w *watchdog) []grpc.DialOption {
 		grpc.WithInitialConnWindowSize(connWindow),
 		grpc.WithReadBufferSize(socketBuffer),
 		grpc.WithWriteBufferSize(socketBuffer),
+		experimental.WithBufferPool(bufpool.Pool{}),
 		grpc.WithDisableRetry(),         // the client retries by itself and knows more
 		grpc.WithDisableServiceConfig(), // which costs a question to a name server, and ten seconds where none answers
 		grpc.WithConnectParams(grpc.ConnectParams{

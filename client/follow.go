@@ -8,7 +8,9 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -35,6 +37,9 @@ type Follower struct {
 	cancel  context.CancelCauseFunc
 	batches chan *Batch
 	wg      sync.WaitGroup
+	borrows atomic.Bool // the reader calls Borrow, so the shards leave it to expand their batches
+	lent    lending
+	broken  atomic.Pointer[error] // why a batch could not be expanded
 
 	mu       sync.Mutex
 	parents  map[string][]string  // of every shard that is known
@@ -57,6 +62,7 @@ func (c *Client) Follow(ctx context.Context, name string, from From, opts ...Sub
 	for _, o := range opts {
 		o(&cfg)
 	}
+	c.routing.mapOf(name) // so that the leaders are more likely known when the shards start
 	shards, err := c.ListShards(ctx, name, from.filter())
 	if err != nil {
 		return nil, err
@@ -139,9 +145,20 @@ func lineage(shards []ShardInfo) map[string][]string {
 
 // Next waits for the next batch from any shard. It returns io.EOF when no shard is left to read or,
 // with UntilCaughtUp, when every shard has caught up.
-func (f *Follower) Next(ctx context.Context) (*Batch, error) {
+func (f *Follower) Next(ctx context.Context) (*Batch, error) { return f.next(ctx, nil) }
+
+// next is Next, which expands records into the arena if they are not expanded yet.
+func (f *Follower) next(ctx context.Context, a *borrow.Arena) (*Batch, error) {
+	if f.broken.Load() != nil {
+		return nil, *f.broken.Load()
+	}
 	select {
 	case b := <-f.batches:
+		if err := b.open(a); err != nil {
+			f.broken.Store(&err) // no batch may follow the one that is lost, and neither may io.EOF
+			f.cancel(err)
+			return nil, err
+		}
 		return b, nil
 	case <-f.ctx.Done():
 		return nil, f.why()
@@ -195,7 +212,7 @@ func (f *Follower) read(id string, from From) error {
 	sub.of.createdSec = f.listed[id].Start.CreatedSec
 	f.mu.Unlock()
 	for {
-		b, err := sub.Next(f.ctx)
+		b, err := sub.next(f.ctx, nil, f.borrows.Load())
 		if stream.CodeOf(err) == stream.CodeNotFound && f.cfg.onExpired != nil {
 			return f.skipExpired(id, sub.Position(), err)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -25,6 +26,7 @@ type CallHook interface {
 }
 
 // BatchHook is called for each batch that a subscription receives, with the name of the stream.
+// It may keep the records, so a client with such a hook allocates memory for borrowed batches too.
 type BatchHook interface{ OnBatch(name string, b *Batch) }
 
 // Call describes an attempt to a CallHook.
@@ -56,6 +58,11 @@ func (hs hooks) begin(ctx context.Context, c Call) (context.Context, func(error)
 			ends[i](err)
 		}
 	}
+}
+
+// seeBatches reports whether there is a BatchHook.
+func (hs hooks) seeBatches() bool {
+	return slices.ContainsFunc(hs, func(h Hook) bool { _, has := h.(BatchHook); return has })
 }
 
 func (hs hooks) batch(name string, b *Batch) {

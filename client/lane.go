@@ -36,6 +36,7 @@ type lane struct {
 	conn   grpc.ClientConnInterface
 
 	watchdog watchdog // has no effect on the connection of Over
+	feeds    feeds
 
 	// waiters is not global because each holds a channel, which must not pass from one
 	// testing/synctest bubble to another.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -56,8 +57,10 @@ type Subscription struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	push    runnelv1.RecordService_SubscribeClient // nil: not connected
-	node    *endpoint                              // that push is, or was, with
+	push    source    // nil: not connected
+	node    *endpoint // that push is, or was, with
+	message message   // the last one; its list of blocks is reused
+	lent    lending
 	of      shardOf
 	granted int    // credit given and not used up by blocks that came
 	strayed bool   // node asks another one for what it sends
@@ -117,12 +120,16 @@ func (s *Subscription) Close() { s.cancel() }
 // Next waits for the next batch. After the batch with Ended set, it returns io.EOF. It does not
 // return retryable errors, but reconnects instead. Canceling ctx ends only this call; the next call
 // resumes at the same record.
-func (s *Subscription) Next(ctx context.Context) (*Batch, error) {
+func (s *Subscription) Next(ctx context.Context) (*Batch, error) { return s.next(ctx, nil, false) }
+
+// next is Next. If borrows is set, the batch may use pooled memory. Its records are then expanded into the
+// arena or, if that is nil, left for the caller to expand.
+func (s *Subscription) next(ctx context.Context, a *borrow.Arena, borrows bool) (*Batch, error) {
 	call := s.begin()
 	stop := context.AfterFunc(ctx, func() { s.interrupt(call) })
 	defer stop()
 	for {
-		b, err := s.try()
+		b, err := s.try(a, borrows)
 		switch {
 		case err == nil && b == nil:
 			continue
@@ -194,7 +201,7 @@ func (s *Subscription) recover(ctx context.Context, err error) error {
 
 // try receives a message over the present connection, or makes one. nil without an
 // error: the message tells nothing about records.
-func (s *Subscription) try() (*Batch, error) {
+func (s *Subscription) try(a *borrow.Arena, borrows bool) (*Batch, error) {
 	if s.ended {
 		return nil, io.EOF
 	}
@@ -212,14 +219,16 @@ func (s *Subscription) try() (*Batch, error) {
 			return nil, wire.FromStatus(err)
 		}
 	}
-	resp, err := s.receive(s.push, s.client.cfg.silence)
-	if err != nil {
+	m := &s.message
+	defer m.forget()
+	m.borrows = borrows
+	if err := s.receive(s.push, m, s.client.cfg.silence); err != nil {
 		return nil, wire.FromStatus(err)
 	}
-	s.failed = 0
-	switch r := resp.GetResponse().(type) {
-	case *runnelv1.SubscribeResponse_Blocks:
-		return s.batch(r.Blocks)
+	if s.failed = 0; m.isPush {
+		return s.batch(m, a)
+	}
+	switch r := m.other.GetResponse().(type) {
 	case *runnelv1.SubscribeResponse_Starved:
 		need := max(int(min(r.Starved.GetNeeded(), maxReceive)), s.opts.credit)
 		return nil, wire.FromStatus(s.grant(need - s.granted))
@@ -243,7 +252,7 @@ func (s *Subscription) try() (*Batch, error) {
 const silentFor = 6 * time.Second
 
 // receive waits for a message. It begins to doubt the node after so long.
-func (s *Subscription) receive(push runnelv1.RecordService_SubscribeClient, doubtful time.Duration) (*runnelv1.SubscribeResponse, error) {
+func (s *Subscription) receive(push source, m *message, doubtful time.Duration) error {
 	if s.opts.maxStale == 0 && s.client.routing.learns {
 		s.waits.Store(true)
 		s.silence.Reset(doubtful)
@@ -252,7 +261,7 @@ func (s *Subscription) receive(push runnelv1.RecordService_SubscribeClient, doub
 			s.silence.Stop()
 		}()
 	}
-	return push.Recv()
+	return push.receive(m)
 }
 
 // doubt hangs up on a node that is silent if another one leads.
@@ -269,20 +278,20 @@ func (s *Subscription) doubt() {
 	s.silence.Reset(slowAnswer)
 }
 
-func (s *Subscription) batch(m *runnelv1.SubscribeBlocks) (*Batch, error) {
-	blocks, bytes, err := parseBlocks(m.GetBlocks())
+func (s *Subscription) batch(m *message, a *borrow.Arena) (*Batch, error) {
+	b := &Batch{Shard: s.shard, MillisBehind: m.push.MillisBehind, MillisStale: m.push.StaleMs, shard: s.of, buffer: m.buffer}
+	bytes, err := b.parse(m.push.Blocks, m.borrows)
+	if err == nil && (a != nil || !m.borrows) {
+		err = b.open(a)
+	}
 	if err != nil {
 		return nil, err
 	}
-	next := stream.Position(m.GetNext())
-	b := &Batch{
-		Shard: s.shard, MillisBehind: m.GetMillisBehind(), MillisStale: m.GetStaleMs(), shard: s.of, blocks: blocks, next: next,
-	}
 	s.granted -= bytes
 	if !planted.On(planted.FollowerRepeats) {
-		s.from = AtPosition(next)
+		s.from = AtPosition(m.push.Next)
 	}
-	if s.strayed = m.GetForwarded() && s.opts.maxStale == 0; s.strayed {
+	if s.strayed = m.push.Forwarded && s.opts.maxStale == 0; s.strayed {
 		s.client.routing.forwarded(s.at)
 	}
 	s.client.cfg.hooks.batch(s.name, b)
@@ -294,13 +303,7 @@ func (s *Subscription) grant(bytes int) error {
 		return nil
 	}
 	s.granted += bytes
-	err := s.push.Send(&runnelv1.SubscribeRequest{Request: &runnelv1.SubscribeRequest_Grant{
-		Grant: &runnelv1.SubscribeGrant{Bytes: uint64(bytes)},
-	}})
-	if errors.Is(err, io.EOF) { // what has come already is still to be read, and then why
-		return nil
-	}
-	return err
+	return s.push.grant(bytes)
 }
 
 // begin numbers the calls of Next.
@@ -352,7 +355,7 @@ func (s *Subscription) connect() error {
 	return nil
 }
 
-func (s *Subscription) start(ctx context.Context) (runnelv1.RecordService_SubscribeClient, error) {
+func (s *Subscription) start(ctx context.Context) (source, error) {
 	if planted.On(planted.FollowerAnyStream) {
 		s.of.createdSec, s.opts.streamID = 0, 0
 	}
@@ -363,18 +366,12 @@ func (s *Subscription) start(ctx context.Context) (runnelv1.RecordService_Subscr
 	s.mu.Lock()
 	s.node, s.strayed = l.node, false
 	s.mu.Unlock()
-	push, err := runnelv1.NewRecordServiceClient(l.conn).Subscribe(ctx)
+	var first message
+	push, err := s.open(ctx, l, &first)
 	if err != nil {
 		return nil, wire.FromStatus(err)
 	}
-	if err := push.Send(&runnelv1.SubscribeRequest{Request: &runnelv1.SubscribeRequest_Start{Start: s.startMessage()}}); err != nil && !errors.Is(err, io.EOF) {
-		return nil, wire.FromStatus(err)
-	}
-	resp, err := s.receive(push, slowAnswer)
-	if err != nil {
-		return nil, wire.FromStatus(err)
-	}
-	started := resp.GetStarted()
+	started := first.other.GetStarted()
 	if started == nil {
 		return nil, stream.Errorf(stream.CodeInternal, "invalid server response: the subscription did not begin with a started message")
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/broker"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -25,6 +26,16 @@ func (r refusing) Put(ctx context.Context, name string, records []broker.PutReco
 
 func (r refusing) PutOnce(ctx context.Context, name string, once stream.Once, records []broker.PutRecord) ([]broker.PutResult, error) {
 	return r.put(func() ([]broker.PutResult, error) { return r.Broker.PutOnce(ctx, name, once, records) })
+}
+
+// SubscribeOn fails a subscription that shares its call as if it had a Subscribe call of its own.
+func (r refusing) SubscribeOn(ctx context.Context, name, shard string, from broker.From, t broker.Terms) (*broker.Subscription, error) {
+	if method, _ := grpc.Method(ctx); method == runnelv1.SubscriptionService_SubscribeShards_FullMethodName {
+		if err := r.refuse("Subscribe"); err != nil {
+			return nil, err
+		}
+	}
+	return r.Broker.SubscribeOn(ctx, name, shard, from, t)
 }
 
 // put stores the records all the same if the error says that nobody knows.

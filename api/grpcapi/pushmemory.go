@@ -3,6 +3,7 @@ package grpcapi
 import (
 	"container/list"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -166,4 +167,25 @@ func (l *loan) returned() bool {
 	l.m.mu.Lock()
 	defer l.m.mu.Unlock()
 	return l.bytes == 0
+}
+
+// passTo names another call to end if others wait too long for the loan.
+func (l *loan) passTo(end context.CancelCauseFunc) {
+	l.m.mu.Lock()
+	defer l.m.mu.Unlock()
+	l.end = end
+}
+
+// loans are the loans of one owner that may not have been given back yet.
+type loans []*loan
+
+// forget drops those that were given back.
+func (all *loans) forget() { *all = slices.DeleteFunc(*all, (*loan).returned) }
+
+// settle gives back all of them, because the owner's call has ended.
+func (all *loans) settle() {
+	for _, l := range *all {
+		l.back()
+	}
+	*all = nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -91,7 +92,10 @@ func (m *pushMemory) wouldBlock(peer string, bytes int) bool {
 }
 
 // sending is the place where a read leaves its loan for the interceptor.
-type sending struct{ loan *loan }
+type sending struct {
+	loan  *loan
+	arena borrow.Arena // for the blocks of the response
+}
 
 type sendingKey struct{}
 
@@ -137,9 +141,10 @@ func sendReads(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grp
 		return handle(ctx, req)
 	}
 	s := &sending{}
-	resp, err := handle(context.WithValue(ctx, sendingKey{}, s), req)
+	resp, err := handle(borrow.With(context.WithValue(ctx, sendingKey{}, s), &s.arena), req)
 	if m, ok := resp.(*runnelv1.ReadRecordsResponse); ok && err == nil && s.loan != nil {
-		return &wire.Read{Response: m, Sent: s.loan.untilSent(ctx)}, nil
+		sent := s.loan.untilSent(ctx)
+		return &wire.Read{Response: m, Sent: func() { sent(); s.arena.Release() }}, nil
 	}
 	return resp, err
 }

@@ -82,6 +82,8 @@ var rules = map[string]rule{
 	runnelv1.RecordService_ReadRecords_FullMethodName: {permitted, kinesis("GetRecords"), byIterator},
 	runnelv1.RecordService_Subscribe_FullMethodName:   {permitted, kinesis("SubscribeToShard"), nil},
 
+	runnelv1.SubscriptionService_SubscribeShards_FullMethodName: {permitted, kinesis("SubscribeToShard"), nil},
+
 	runnelv1.GroupService_Heartbeat_FullMethodName:     {permitted, own("Heartbeat"), byStream},
 	runnelv1.GroupService_Checkpoint_FullMethodName:    {permitted, own("Checkpoint"), byStream},
 	runnelv1.GroupService_ListGroups_FullMethodName:    {permitted, own("ListGroups"), byStream},

@@ -100,10 +100,18 @@ func Register[S Subscription](s grpc.ServiceRegistrar, b Broker[S], cfg Config) 
 		puts, reads, tailReads = memory.ServicePuts, memory.ServiceReads, memory.ServiceReads
 	}
 	runnelv1.RegisterStreamServiceServer(s, &streamService{broker: b})
-	runnelv1.RegisterRecordServiceServer(s, &recordService[S]{
+	records := &recordService[S]{
 		broker: b, cfg: cfg, pushes: newPushMemory(cfg.Memory.Share(reads)), pace: flow.NewPace(time.Now()), putting: cfg.putMemory(puts),
 		tailReads: newPushMemory(cfg.Memory.Share(tailReads)),
-	})
+	}
+	runnelv1.RegisterRecordServiceServer(s, records)
+	if records, ok := any(records).(*recordService[*broker.Subscription]); ok { // clients of other brokers fall back to Subscribe
+		members := cfg.Memory.Share(memory.Subscriptions)
+		if cfg.ForServices { // the services count their readers
+			members = memory.NewShare(math.MaxInt64)
+		}
+		runnelv1.RegisterSubscriptionServiceServer(s, &subscriptionService{records: records, members: members})
+	}
 }
 
 // Sizes of messages, and of what a connection may have under way unread.

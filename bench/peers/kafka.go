@@ -35,7 +35,7 @@ func (k *kafka) setup(v variant) string {
 		syncing = "flush.messages=1"
 	}
 	return fmt.Sprintf("Apache Kafka %s, 3 brokers, 3 replicas, %d partitions for puts, min.insync.replicas=2, %s; "+
-		"franz-go's defaults (idempotent, acks=all, Snappy, 10 ms linger), but no compression of random data and no linger for single puts",
+		"franz-go's defaults (idempotent, acks=all, Snappy, 10 ms linger), but no compression of random data and no linger for single puts; consumers have pools",
 		version, k.partitions, syncing)
 }
 
@@ -215,7 +215,7 @@ func (t *kafkaTopic) readAll(ctx context.Context) (read harness.Tally, err error
 
 // subscribe returns the cheapest kind of consumer: it joins no group and commits no offsets.
 func (t *kafkaTopic) subscribe(context.Context) (harness.Subscriber, error) {
-	c, err := kgo.NewClient(kgo.SeedBrokers(t.seeds...), kgo.ConsumeTopics(t.name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	c, err := kgo.NewClient(kgo.SeedBrokers(t.seeds...), kgo.ConsumeTopics(t.name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.WithPools(&consumerPools))
 	return kafkaConsumer{c}, err
 }
 
@@ -223,7 +223,10 @@ type kafkaConsumer struct{ client *kgo.Client }
 
 func (c kafkaConsumer) Next(ctx context.Context, take func([]byte)) error {
 	fetched := c.client.PollFetches(ctx)
-	fetched.EachRecord(func(r *kgo.Record) { take(r.Value) })
+	fetched.EachRecord(func(r *kgo.Record) {
+		take(r.Value)
+		r.Recycle()
+	})
 	return fetched.Err()
 }
 

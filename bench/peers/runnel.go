@@ -170,11 +170,11 @@ type runnelSubscriber struct {
 }
 
 func (s runnelSubscriber) Next(ctx context.Context, take func([]byte)) error {
-	b, err := s.follower.Next(ctx)
+	b, err := s.follower.Borrow(ctx)
 	if err != nil {
 		return err
 	}
-	for r := range b.Records() {
+	for r := range b.All() {
 		take(r.Data)
 	}
 	return nil

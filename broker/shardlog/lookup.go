@@ -71,7 +71,7 @@ func prefetchShards(shards []*shard) {
 	for _, s := range shards {
 		if s != nil {
 			prefetch.Line(&s.mu)
-			prefetch.Line(&s.wake)
+			prefetch.Line(&s.watchers)
 			prefetch.Line(&s.Phase)
 		}
 	}

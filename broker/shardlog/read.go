@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/runnel-io/runnel/broker/internal/replay"
 	"github.com/runnel-io/runnel/broker/internal/reread"
@@ -94,6 +95,9 @@ func (m *Machine) readHistory(ctx context.Context, id stream.ShardID, l limit) (
 	if s, ok := m.Shard(id); ok {
 		q.From = max(q.From, s.FirstPosition) // skips the objects from before a reshard
 	}
+	if replay.MemoryOf(ctx).Window != nil {
+		return m.readForSweep(ctx, q, l)
+	}
 	return reread.Blocks(ctx, m.cfg.AwaitRepair, q.From, l.records, func(from stream.Position, records int) ([]stream.Block, error) {
 		q.From, l.records = from, records
 		return m.tiers().Read(ctx, q, l.records, l.bytes, func(from, last stream.Position) ([]stream.Block, error) {
@@ -101,6 +105,25 @@ func (m *Machine) readHistory(ctx context.Context, id stream.ShardID, l limit) (
 			return m.readStore(ctx, id, l)
 		})
 	})
+}
+
+var errNotForSweep = stream.Errorf(stream.CodeUnavailable, "the records cannot be read in a sweep")
+
+// readForSweep fails instead of waiting for an object store or a repair, which would delay the other shards.
+func (m *Machine) readForSweep(ctx context.Context, q tierstate.Range, l limit) ([]stream.Block, error) {
+	allLocal := func() bool {
+		objects, err := tierstate.Find(m.store, m.group, q)
+		return err == nil && len(objects) == 0
+	}
+	if m.cfg.Tier != nil && !allLocal() {
+		return nil, errNotForSweep
+	}
+	l.from = q.From
+	blocks, err := m.readStore(ctx, q.Shard, l)
+	if err == nil && (!allLocal() || slices.ContainsFunc(blocks, stream.Block.Lost)) { // a segment may have been evicted meanwhile
+		return nil, errNotForSweep
+	}
+	return blocks, err
 }
 
 // SeekTime finds the first position of the shard whose record arrived at or

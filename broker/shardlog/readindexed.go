@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/replay"
 	"github.com/runnel-io/runnel/broker/internal/runindex"
+	"github.com/runnel-io/runnel/internal/core/localread"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -45,6 +46,11 @@ func (m *Machine) readIndexed(ctx context.Context, call *replay.Call, id stream.
 	switch err = errors.Join(err, r.Close()); {
 	case errors.Is(err, replay.ErrNoPack):
 		return blocks, len(blocks) > 0, m.checkRemoved(id, x, err)
+	case errors.Is(err, localread.ErrWindowFull):
+		if len(blocks) > 0 {
+			return blocks, true, nil
+		}
+		return nil, false, stream.Wrap(stream.CodeUnavailable, err, "the read must wait for the next sweep")
 	case err != nil && errors.Is(err, ctx.Err()):
 		return nil, false, interrupted(err)
 	}

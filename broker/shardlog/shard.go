@@ -26,7 +26,7 @@ type shard struct {
 	mu         sync.Mutex
 	shownTally ShardTally
 	shownRun   openRun
-	wake       chan struct{} // closed when anything changes; nil if nobody waits
+	watchers   *watchers // nil if nobody has waited
 
 	// Apply's. Every block reads the first two, which prefetchShards expects here.
 	last SegmentID // that holds its last block, zero if it never had one
@@ -118,14 +118,19 @@ func (s *shard) withdraw() {
 // showLocked ends a change of what is published: it unlocks, and wakes who waits.
 func (s *shard) showLocked(tally ShardTally, packs []inPack) {
 	s.shownTally, s.shownRun.packs = tally, packs
-	wake := s.wake
-	if wake == nil {
+	if s.watchers == nil {
 		s.mu.Unlock()
 		return
 	}
-	s.wake = nil
+	w := *s.watchers
+	s.watchers.wake = nil
 	s.mu.Unlock()
-	close(wake)
+	if w.wake != nil {
+		close(w.wake)
+	}
+	for _, l := range w.listeners {
+		l.changed()
+	}
 }
 
 // changed returns the published state and a channel that is closed when it is
@@ -133,10 +138,11 @@ func (s *shard) showLocked(tally ShardTally, packs []inPack) {
 func (s *shard) changed() (ShardState, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.wake == nil {
-		s.wake = make(chan struct{})
+	w := s.watched()
+	if w.wake == nil {
+		w.wake = make(chan struct{})
 	}
-	return ShardState{ShardLife: s.shownLife, ShardTally: s.shownTally}, s.wake
+	return ShardState{ShardLife: s.shownLife, ShardTally: s.shownTally}, w.wake
 }
 
 // Wait returns when a record at or after from may be read, or when there will

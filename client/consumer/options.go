@@ -22,6 +22,7 @@ type config struct {
 	base, max   time.Duration
 	deadLetters string
 	packed      bool
+	borrows     bool
 	hooks       hooks
 	onExpired   func(client.Expired)
 }
@@ -56,6 +57,11 @@ func WithLabel(label string) Option { return func(o *config) { o.label = label }
 // to save memory when a consumer owns many shards. A record larger than the limit is still
 // delivered. The default is 1 MiB.
 func WithCredit(bytes int) Option { return func(o *config) { o.credit = bytes } }
+
+// WithBorrowing lends records to the handler, which saves allocating memory for them. A record's Data and
+// PartitionKey are then valid only until the handler returns; see client.BorrowedBatch. By default, a
+// handler may keep them.
+func WithBorrowing() Option { return func(o *config) { o.borrows = true } }
 
 // WithGrace sets how long a running handler may continue after its shard is revoked or Run's
 // context is canceled. After that, the handler's context is canceled. The consumer keeps the shard

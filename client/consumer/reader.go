@@ -92,7 +92,7 @@ func (r *reader) read() error {
 	defer sub.Close()
 	r.begin(sub.Position())
 	for {
-		b, err := sub.Next(r.reading)
+		b, err := r.next(sub)
 		if err != nil {
 			return r.gone(err)
 		}
@@ -105,6 +105,15 @@ func (r *reader) read() error {
 			return r.finish(sub.Position())
 		}
 	}
+}
+
+// next waits for a batch. With WithBorrowing, it is valid only until the next call.
+func (r *reader) next(sub *client.Subscription) (*client.Batch, error) {
+	if !r.c.cfg.borrows {
+		return sub.Next(r.reading)
+	}
+	b, err := sub.Borrow(r.reading)
+	return (*client.Batch)(b), err
 }
 
 // begin notes where the shard is gone on with. The group knows that.

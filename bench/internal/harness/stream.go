@@ -77,11 +77,11 @@ func (s Stream) ReadShard(ctx context.Context, shard string, mode ReadMode) (rea
 	}
 	defer sub.Close()
 	for {
-		b, err := sub.Next(ctx)
+		b, err := sub.Borrow(ctx)
 		if err != nil {
 			return read, err
 		}
-		for r := range b.Records() {
+		for r := range b.All() {
 			read.CountKeyed(len(r.PartitionKey), r.Data)
 		}
 		if b.MillisBehind == 0 {

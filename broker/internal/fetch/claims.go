@@ -221,18 +221,26 @@ func (h *heldClaim) ask(ctx context.Context) error {
 	return nil
 }
 
-// renew renews the claim if that is due.
+// due reports whether the claim must be renewed.
+func (h *heldClaim) due() bool { return h.svc.cluster.Now().Sub(h.asked) >= ClaimEvery }
+
+// renew renews the claim. A reader that does not wait for records passes a context that has ended, and
+// must still reach a leader on another node.
 func (h *heldClaim) renew(ctx context.Context) error {
-	if h.svc.cluster.Now().Sub(h.asked) >= ClaimEvery {
-		if _, err := h.svc.activeConsumer(ctx, h.of); err != nil {
+	detached := ctx.Err() != nil
+	if detached {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(h.svc.cluster.Context(), ClaimEvery)
+		defer cancel()
+	}
+	if _, err := h.svc.activeConsumer(ctx, h.of); err != nil {
+		return err
+	}
+	if err := h.ask(ctx); err != nil {
+		if stream.CodeOf(err) != stream.CodeUnavailable && (!detached || ctx.Err() == nil) {
 			return err
 		}
-		if err := h.ask(ctx); err != nil {
-			if stream.CodeOf(err) != stream.CodeUnavailable {
-				return err
-			}
-			h.asked = h.svc.cluster.Now() // without a leader, no other subscription can take over
-		}
+		h.asked = h.svc.cluster.Now() // without a leader, no other subscription can take over
 	}
 	return nil
 }

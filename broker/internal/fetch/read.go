@@ -6,10 +6,12 @@ import (
 	"math"
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/internal/replay"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/internal/lib/planted"
@@ -44,7 +46,7 @@ func (svc *Service) readIterator(ctx context.Context, token string, limit, maxBy
 	}
 	p, err := svc.read(ctx, r, ReadRequest{
 		From: from, MaxRecords: limit, MaxBytes: min(maxBytes, stream.MaxReadBytes), Charge: true,
-		AcceptCompressed: acceptCompressed, acceptVector: compression.AcceptsVector(ctx),
+		AcceptCompressed: acceptCompressed, acceptVector: compression.AcceptsVector(ctx), memory: replay.Memory{Arena: borrow.From(ctx)},
 	})
 	if err != nil {
 		return stream.ReadResult{}, err
@@ -120,6 +122,8 @@ type ReadRequest struct {
 	// expanded. Limits and quotas count their uncompressed size.
 	AcceptCompressed bool
 	acceptVector     bool // also those that use frames.Vector
+
+	memory replay.Memory // for blocks from this node's store
 }
 
 // accepts reports whether the reader takes a decrypted block as it is.
@@ -332,7 +336,11 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 		return Part{}, err
 	}
 	view := svc.views.Of(g, &st)
-	read, err := view.Read(ctx, max(req.From, in.dropped.Last+1), st.HorizonMs(knownMs), req.MaxRecords, req.MaxBytes)
+	reading := ctx
+	if st.Mirror == nil { // a view remembers parts of copied records
+		reading = replay.WithMemory(ctx, req.memory)
+	}
+	read, err := view.Read(reading, max(req.From, in.dropped.Last+1), st.HorizonMs(knownMs), req.MaxRecords, req.MaxBytes)
 	blocks, next := in.cut(read.Blocks, read.Next)
 	if err == nil && !in.earlier && next > st.LastPosition+1 {
 		err = checkUnmoved(g, &st)

@@ -29,8 +29,8 @@ func (s *Subscription) ReadPeer(ctx context.Context) string {
 	if s.svc.cluster.Standalone() {
 		return ""
 	}
-	if g := s.replica(); g != nil && s.maxStale > 0 {
-		if at, sure := s.svc.groups.FreshAsOf(g); sure && s.svc.cluster.Elapsed()-at <= s.maxStale {
+	if g := s.replica(); g != nil {
+		if _, fresh := s.freshAsOf(g); fresh {
 			return ""
 		}
 	}

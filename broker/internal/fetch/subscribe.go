@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -8,7 +9,9 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/internal/throttle"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -37,6 +40,8 @@ type Subscription struct {
 	acceptCompressed bool
 	acceptVector     bool
 	waiting          *waitScope // of the last wait for records, or nil
+
+	listener *shardlog.Listener // nil unless OnChange was called
 
 	reportExpired bool
 	unreadSinceMs int64 // no record from next on arrived earlier
@@ -138,7 +143,7 @@ func (s *Subscription) Next(ctx context.Context, maxBytes int) (stream.Subscript
 		if s.svc.cluster.Context().Err() != nil {
 			return stream.SubscriptionEvent{}, cluster.ErrStopping
 		}
-		if s.claim != nil {
+		if s.claim != nil && s.claim.due() {
 			if err := s.claim.renew(ctx); err != nil {
 				return stream.SubscriptionEvent{}, err
 			}
@@ -150,15 +155,26 @@ func (s *Subscription) Next(ctx context.Context, maxBytes int) (stream.Subscript
 		if err != nil {
 			return stream.SubscriptionEvent{}, err
 		}
-		s.chargePart(p)
-		s.next, s.shard, s.behind = p.Next, p.Shard, p.MillisBehind > 0
-		s.unreadSinceMs = p.UnreadSinceMs
-		if p.hasNews() {
+		if s.advance(p); p.hasNews() {
 			return s.event(p), nil
 		}
 		if p.Stale { // there is no leader to wait for
 			return stream.SubscriptionEvent{}, cluster.ErrNoLeader
 		}
+	}
+}
+
+// advance moves the subscription past a part.
+func (s *Subscription) advance(p Part) {
+	s.chargePart(p)
+	s.next, s.shard, s.behind = p.Next, p.Shard, p.MillisBehind > 0
+	s.unreadSinceMs = p.UnreadSinceMs
+}
+
+func (s *Subscription) request(maxBytes int) ReadRequest {
+	return ReadRequest{
+		From: s.next, MaxRecords: stream.MaxReadRecords, MaxBytes: max(maxBytes, 1), Whole: true, CountFrom: s.countFrom,
+		ReportExpired: s.reportExpired, UnreadSinceMs: s.unreadSinceMs, AcceptCompressed: s.acceptCompressed, acceptVector: s.acceptVector,
 	}
 }
 
@@ -169,9 +185,8 @@ const newLeaderTimeout = 2500 * time.Millisecond
 // read returns the available records, or waits until ctx ends. If the part is empty, the caller must
 // read again.
 func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
-	req := ReadRequest{From: s.next, MaxRecords: stream.MaxReadRecords, MaxBytes: max(maxBytes, 1), Whole: true, CountFrom: s.countFrom}
-	req.ReportExpired, req.UnreadSinceMs, req.AcceptCompressed = s.reportExpired, s.unreadSinceMs, s.acceptCompressed
-	req.acceptVector = s.acceptVector
+	req := s.request(maxBytes)
+	req.memory.Arena = borrow.From(ctx)
 	if s.behind {
 		if p, err := s.catchUp(ctx, req, cluster.OperationTimeout); err != nil || p.hasNews() || p.Stale {
 			return p, err
@@ -229,31 +244,43 @@ func (s *Subscription) catchUp(ctx context.Context, req ReadRequest, timeout tim
 // readLocal reads without waiting if this node is the leader or a fresh enough follower. It is the hot
 // path of a busy subscription.
 func (s *Subscription) readLocal(ctx context.Context, req ReadRequest) (p Part, ok bool) {
+	p, err := s.tryLocal(ctx, req)
+	return p, err == nil // the slow path reports the error, or reads the next span
+}
+
+func (s *Subscription) tryLocal(ctx context.Context, req ReadRequest) (Part, error) {
 	s.fromFollower = false
 	g := s.replica()
 	if g == nil {
-		return Part{}, false
+		return Part{}, cluster.ErrNoLeader
 	}
 	if !s.svc.canServe(g, req) {
-		if s.maxStale == 0 {
-			return Part{}, false
-		}
 		// Check freshness before reading, so that the reported time is a lower bound.
-		at, sure := s.svc.groups.FreshAsOf(g)
-		if !sure || s.svc.cluster.Elapsed()-at > s.maxStale {
-			return Part{}, false
+		at, fresh := s.freshAsOf(g)
+		if !fresh {
+			return Part{}, cluster.ErrNoLeader
 		}
 		req.follower, s.asOf = true, at
 	}
 	r, err := s.svc.groups.ShardByID(ctx, s.r.Shard.ID)
-	if err == nil {
-		p, err = s.svc.readReplica(ctx, r, g, req) // g, whose freshness was checked, even if the shard has just moved
+	if err != nil {
+		return Part{}, err
 	}
-	if err != nil || p.skipsSpan(req.From) { // the slow path reports the error, or reads the next span
-		return Part{}, false
+	p, err := s.svc.readReplica(ctx, r, g, req) // g, whose freshness was checked, even if the shard has just moved
+	if err != nil || p.skipsSpan(req.From) {
+		return Part{}, cmp.Or(err, error(cluster.ErrNoLeader))
 	}
 	s.fromFollower, s.forwarded = req.follower, false
-	return p, true
+	return p, nil
+}
+
+// freshAsOf returns the time up to which a follower has all records, and whether the subscription accepts that.
+func (s *Subscription) freshAsOf(g *shardgroup.Group) (at time.Duration, fresh bool) {
+	if s.maxStale == 0 {
+		return 0, false
+	}
+	at, sure := s.svc.groups.FreshAsOf(g)
+	return at, sure && s.svc.cluster.Elapsed()-at <= s.maxStale
 }
 
 // replica returns this node's replica of the group that has the next record, or nil.
@@ -378,6 +405,7 @@ func (s *Subscription) Close() {
 		s.claim.release()
 	}
 	s.pace.Close()
+	s.listener.Stop()
 	s.waiting.close()
 	s.closed = true
 }

@@ -55,6 +55,7 @@ func (r Region) packKey(dst []byte, pack stream.Position) []byte {
 type Call struct {
 	scheduler *Scheduler
 	priority  Priority
+	memory    Memory
 	begun     time.Time
 	waited    time.Duration // for read-ahead, which limits itself
 	diskReads int
@@ -109,7 +110,7 @@ func (r *Reader) Block(at Location) (stream.Block, error) {
 // Append appends the verified blocks at the locations, which must be in order. If it appends fewer,
 // the call should end there. It appends at least one unless the call has blocks already.
 //
-// Errors wrap ErrNoPack, storage.ErrCorrupt, a failure of the disk or the context's error.
+// Errors wrap ErrNoPack, storage.ErrCorrupt, localread.ErrWindowFull, a failure of the disk or the context's error.
 func (r *Reader) Append(ctx context.Context, blocks []stream.Block, all []Location) ([]stream.Block, error) {
 	c, shared := r.call, &r.call.scheduler.regions
 	if c.regions == 0 || c.last != r.region {
@@ -120,6 +121,14 @@ func (r *Reader) Append(ctx context.Context, blocks []stream.Block, all []Locati
 	}
 	blocks = slices.Grow(blocks, len(all))
 	for rest := all; len(rest) > 0 && c.diskReads < maxDiskReads; {
+		if c.memory.Window != nil {
+			had := len(blocks)
+			var err error
+			if blocks, err = r.appendFromWindow(ctx, blocks, rest); err != nil || len(blocks)-had == len(rest) {
+				return blocks, err
+			}
+			rest = rest[len(blocks)-had:]
+		}
 		if c.priority == Bulk && len(blocks) > 0 && c.scheduler.crowded() {
 			if len(blocks) >= crowdedBlocks {
 				break
@@ -152,6 +161,9 @@ func (c *Call) nextBatch(all []Location) (batch []Location, size int) {
 	}
 	n := 0
 	for ; n < min(len(all), reads) && size < bytes; n++ {
+		if w := c.memory.Window; n > 0 && w != nil && w.Pack(all[n].Pack) != nil {
+			break
+		}
 		size += int(all[n].Size)
 	}
 	return all[:n], size
@@ -176,7 +188,7 @@ func (r *Reader) read(blocks []stream.Block, batch []Location, size int) (missed
 // fill is read, but leaves the blocks as they are stored. It starts all disk reads before it waits for the first.
 func (r *Reader) fill(blocks []stream.Block, batch []Location, size int) (missed int, err error) {
 	var started []diskRead
-	buf := make([]byte, size)
+	buf := r.call.memory.Arena.Bytes(size)
 	for i, at := range batch {
 		into := buf[:at.Size:at.Size]
 		buf = buf[at.Size:]

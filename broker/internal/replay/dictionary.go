@@ -19,7 +19,7 @@ func (r *Reader) resolve(blocks []stream.Block, batch []Location) (missed int, e
 		from := packdict.RangeOf(blocks[i])
 		into := r.dictionaryBuffer(from.Size)
 		if hint := r.hints.get(r.region.Group, at.Pack); hint != nil && hint.ReadCached(into, from.Offset) {
-			if plain, err := packdict.Expand(blocks[i], into); err == nil {
+			if plain, err := packdict.ExpandVerified(r.call.memory.Arena, blocks[i], into); err == nil {
 				blocks[i] = plain
 				continue
 			}
@@ -55,7 +55,7 @@ func (r *Reader) expand(b stream.Block, dictionary []byte, at Location, readErr 
 	if readErr != nil && !damage.Physical(readErr) {
 		return stream.Block{}, readErr
 	}
-	if plain, err := packdict.Expand(b, dictionary); err == nil {
+	if plain, err := packdict.ExpandVerified(r.call.memory.Arena, b, dictionary); err == nil {
 		return plain, nil
 	}
 	return r.repair(b.Encoded(), at)

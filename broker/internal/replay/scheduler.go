@@ -135,7 +135,7 @@ func (s *Scheduler) Begin(ctx context.Context, p Priority) (*Call, error) {
 			return nil, err
 		}
 	}
-	return &Call{scheduler: s, priority: p, begun: time.Now()}, nil
+	return &Call{scheduler: s, priority: p, memory: MemoryOf(ctx), begun: time.Now()}, nil
 }
 
 // pace spaces the starts of Bulk calls evenly while the node takes writes.

@@ -34,7 +34,7 @@ type Arena struct {
 // Bytes returns n bytes with arbitrary contents.
 func (a *Arena) Bytes(n int) []byte {
 	if a == nil {
-		return make([]byte, n)
+		return bufpool.Uncleared(n)
 	}
 	if n > len(a.free) {
 		chunk := bufpool.Pool{}.Get(max(n, min(max(a.held, leastChunk), mostChunk)))

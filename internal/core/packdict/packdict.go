@@ -15,6 +15,7 @@ import (
 	"hash/crc32"
 	"math"
 
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/lib/lz4dict"
 	"github.com/runnel-io/runnel/stream"
@@ -97,10 +98,19 @@ func RangeOf(b stream.Block) Range {
 // Expand returns the plain form of a dependent block in new memory. The result is verified, so the dictionary
 // need not be. Errors have CodeCorrupt.
 func Expand(b stream.Block, dictionary []byte) (stream.Block, error) {
+	// The result gets a new checksum, which must not hide damage to a block that was kept in memory.
+	if _, err := stream.ParseStoredBlock(b.Encoded()); err != nil {
+		return stream.Block{}, err
+	}
+	return ExpandVerified(nil, b, dictionary)
+}
+
+// ExpandVerified is Expand into an arena, which may be nil, for a block whose checksum has just been verified.
+func ExpandVerified(a *borrow.Arena, b stream.Block, dictionary []byte) (stream.Block, error) {
 	if b.ExpandedSize() > MaxBlockBytes {
 		return stream.Block{}, stream.Errorf(stream.CodeCorrupt, "block of %d bytes is too large to have a dictionary", b.ExpandedSize())
 	}
-	return b.Expand(func(plain, body []byte) error {
+	return b.ExpandInto(a.Bytes(b.ExpandedSize()), func(plain, body []byte) error {
 		at, sum, encoded, err := parse(body)
 		if err != nil {
 			return err

@@ -7,7 +7,9 @@ package bufpool
 
 import (
 	"slices"
+	"strings"
 	"sync"
+	"unsafe"
 )
 
 // sizes are close enough that a large buffer holds little more memory than its borrower accounts for.
@@ -41,4 +43,16 @@ func (Pool) Put(b *[]byte) {
 	if class, exact := slices.BinarySearch(sizes[:], cap(*b)); exact || class == len(sizes) {
 		pools[class].Put(b)
 	}
+}
+
+// Uncleared allocates a buffer with arbitrary contents, which belongs to no pool.
+func Uncleared(length int) []byte {
+	if length < 1<<10 {
+		return make([]byte, length)
+	}
+	// A Builder is the standard library's way to get memory that is not cleared. Its string is dropped here.
+	var b strings.Builder
+	b.Grow(length)
+	b.WriteByte(0)
+	return unsafe.Slice(unsafe.StringData(b.String()), b.Cap())[:length:length]
 }

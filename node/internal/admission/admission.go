@@ -27,7 +27,7 @@ func Streams(plan *memory.Plan) grpc.ServerOption {
 		switch info.FullMethod {
 		case runnelv1.RecordService_PutStream_FullMethodName:
 			use, what = memory.PutStreams, "put streams"
-		case runnelv1.RecordService_Subscribe_FullMethodName:
+		case runnelv1.RecordService_Subscribe_FullMethodName, runnelv1.SubscriptionService_SubscribeShards_FullMethodName:
 			use, what = memory.Subscriptions, "subscriptions"
 		}
 		share := plan.Share(use)
@@ -36,7 +36,7 @@ func Streams(plan *memory.Plan) grpc.ServerOption {
 				ss.SetTrailer(map[string][]string{wire.PutsRead: {"0"}}) // so that the client may send its batches again
 			}
 			return wire.Status(stream.Errorf(stream.CodeOverloaded,
-				"the node has %d open %s and no memory for more; close some, or %s", share.Used()/streamBytes, what, memory.Remedy))
+				"the node has no memory for more open %s; close some, or %s", what, memory.Remedy))
 		}
 		defer share.Release(streamBytes)
 		return handle(srv, ss)

@@ -31,8 +31,7 @@ const (
 type SubscriptionServiceClient interface {
 	// SubscribeShards carries many subscriptions, of any streams, in one call. Each behaves as a
 	// RecordService.Subscribe call does, has its own credit, and ends without affecting the others.
-	// The events of all shards that have new records share a message. The server responds at once
-	// with a message that has no events.
+	// The events of all shards that have new records share a message.
 	SubscribeShards(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[SubscribeShardsRequest, SubscribeShardsResponse], error)
 }
 
@@ -66,8 +65,7 @@ type SubscriptionService_SubscribeShardsClient = grpc.BidiStreamingClient[Subscr
 type SubscriptionServiceServer interface {
 	// SubscribeShards carries many subscriptions, of any streams, in one call. Each behaves as a
 	// RecordService.Subscribe call does, has its own credit, and ends without affecting the others.
-	// The events of all shards that have new records share a message. The server responds at once
-	// with a message that has no events.
+	// The events of all shards that have new records share a message.
 	SubscribeShards(grpc.BidiStreamingServer[SubscribeShardsRequest, SubscribeShardsResponse]) error
 	mustEmbedUnimplementedSubscriptionServiceServer()
 }

@@ -161,18 +161,30 @@ type Push struct {
 	Sent                  func()
 }
 
-func (p *Push) encode() mem.BufferSlice {
-	size := 0
+func (p *Push) blocksSize() (size int) {
 	for i := range p.Blocks {
 		size += sizeBytesField(p.Blocks[i].size())
 	}
-	var room [3*(1+maxVarint) + 2]byte
-	rest := appendVarintField(room[:0], pushNext, uint64(p.Next))
+	return size
+}
+
+// pushRestBytes is the most that appendRest appends.
+const pushRestBytes = 3*(1+maxVarint) + 2
+
+// appendRest appends the fields other than the blocks.
+func (p *Push) appendRest(rest []byte) []byte {
+	rest = appendVarintField(rest, pushNext, uint64(p.Next))
 	rest = appendVarintField(rest, pushBehind, uint64(p.MillisBehind))
 	rest = appendVarintField(rest, pushStale, uint64(p.StaleMs))
 	if p.Forwarded {
 		rest = appendVarintField(rest, pushForwarded, 1)
 	}
+	return rest
+}
+
+func (p *Push) encode() mem.BufferSlice {
+	var room [pushRestBytes]byte
+	size, rest := p.blocksSize(), p.appendRest(room[:0])
 	if whole := 1 + maxVarint + size + len(rest) + len(p.Blocks)*blockFraming; whole < pooledBelow {
 		buf := bufpool.Pool{}.Get(max(whole, leastPooled))
 		msg := appendBytesHead((*buf)[:0], pushMessage, size+len(rest))

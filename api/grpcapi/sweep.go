@@ -1,0 +1,178 @@
+package grpcapi
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/runnel-io/runnel/internal/core/borrow"
+	"github.com/runnel-io/runnel/internal/core/localread"
+	"github.com/runnel-io/runnel/internal/host/supervise"
+	"github.com/runnel-io/runnel/stream"
+)
+
+const (
+	// leastSweep is how many members a stream needs for a sweep. Fewer read faster in parallel.
+	leastSweep = 16
+	// A window has windowPerMember for each member, within these bounds. That much expands to less than the
+	// least credit that the Go client gives a shard.
+	windowPerMember, leastWindow, mostWindow = 16 << 10, 2 << 20, 16 << 20
+	// maxPassed is how many passes in a row may serve only members that are further behind. Those can catch
+	// up meanwhile, and then share the packs with the others.
+	maxPassed = 4
+	// sweepFlush is how many bytes a sweep gathers for a message.
+	sweepFlush = 128 << 10
+)
+
+type sweepKey struct {
+	stream string
+	group  uint32
+}
+
+// sweep replays the members of one stream and group on one goroutine, in passes. A pass loads a window of
+// packs once, and reads each member's blocks from it; see package localread.
+type sweep struct {
+	call *sharedCall
+
+	mu      sync.Mutex
+	added   []*member
+	running bool
+}
+
+// sweepOf returns the sweep for a member's next record. Only the loop calls it.
+func (c *sharedCall) sweepOf(m *member) *sweep {
+	key := sweepKey{m.as.Stream, m.sub.Group()}
+	if c.sweeps[key] == nil {
+		c.sweeps[key] = &sweep{call: c}
+	}
+	return c.sweeps[key]
+}
+
+// add takes a member from the loop.
+func (s *sweep) add(m *member) {
+	m.handed.Store(true)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.added = append(s.added, m)
+}
+
+// begin starts the goroutine if members wait for it.
+func (s *sweep) begin() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.running || len(s.added) == 0 {
+		return
+	}
+	s.running = true
+	s.call.busy.Go(func() {
+		if err := supervise.Call(s.call.ctx, s.run); err != nil {
+			s.call.end(err)
+		}
+	})
+}
+
+func (s *sweep) idle() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.running && len(s.added) == 0
+}
+
+func (s *sweep) run() error {
+	s.call.service.sweeps.Add(1)
+	defer s.call.service.sweeps.Add(-1)
+	var window localread.Window
+	for members := []*member(nil); s.call.ctx.Err() == nil; {
+		s.mu.Lock()
+		members, s.added = append(members, s.added...), nil
+		s.running = len(members) > 0
+		s.mu.Unlock()
+		if len(members) == 0 {
+			break
+		}
+		members = s.pass(&window, members)
+	}
+	return nil
+}
+
+// place is where the member's next block is, as far as that is known.
+func (m *member) place() stream.Position { return max(m.at, m.nextPack) }
+
+// pass reads once for the members within one window, and returns the members that stay in the sweep.
+func (s *sweep) pass(w *localread.Window, members []*member) (staying []*member) {
+	c := s.call
+	slices.SortFunc(members, func(a, b *member) int { return cmp.Compare(a.place(), b.place()) })
+	first := 0
+	for i, m := range members {
+		if m.passed >= maxPassed && m.passed > members[first].passed {
+			first = i
+		}
+	}
+	places := make([]stream.Position, 0, len(members))
+	for _, m := range members[first:] {
+		places = append(places, m.place())
+	}
+	// Others may end the pass to get its memory, as they may end a subscription that is slow to read.
+	ctx, end := context.WithCancelCause(c.ctx)
+	defer end(nil)
+	l, room := s.reserve(len(places), end)
+	defer l.back()
+	w.Begin(room, places)
+	defer w.Release()
+	defer c.out.flush()
+
+	share, staying := c.service.records.pushes.share(), members[:0]
+	for i, m := range members {
+		if m.failure() == nil && (i < first || w.Limit > 0 && m.place() >= w.Limit || c.out.awaitRoom(ctx, share) != nil || ctx.Err() != nil) {
+			m.passed++
+			staying = append(staying, m)
+		} else if l == nil {
+			c.bulk.add(m)
+		} else if s.read(ctx, w, m, share) {
+			staying = append(staying, m)
+		}
+	}
+	return staying
+}
+
+// reserve returns the memory for a window, or nil if there is too little. Sweeps together take at most
+// half of the share, and never wait for it.
+func (s *sweep) reserve(members int, end context.CancelCauseFunc) (_ *loan, room int) {
+	pushes := s.call.service.records.pushes
+	fair := int(pushes.free.Capacity() / 2 / s.call.service.sweeps.Load())
+	room = min(max(members*windowPerMember, leastWindow), mostWindow, fair)
+	if room < leastWindow/4 {
+		return nil, 0
+	}
+	return pushes.ask(room, end), room
+}
+
+// read reads for one member, and reports whether it stays in the sweep. Otherwise it has been handed on.
+func (s *sweep) read(ctx context.Context, w *localread.Window, m *member, share int) (stays bool) {
+	if m.failure() != nil || !m.hasCredit() || m.sub.Rest() > 0 {
+		m.handBack()
+		return false
+	}
+	arena := &borrow.Arena{}
+	event, outcome := m.sub.Sweep(ctx, w, arena, int(min(m.credit.Left(), uint64(share))))
+	if outcome == localread.Stored {
+		m.nextPack, m.passed = w.Refused, m.passed+1
+		arena.Release()
+		return true
+	}
+	m.passed = 0
+	if outcome != localread.News || !m.sendLocal(event, arena) {
+		arena.Release()
+		s.call.bulk.add(m)
+		return false
+	}
+	if s.call.out.size() >= sweepFlush {
+		s.call.out.flush()
+	}
+	// A member without credit stays for one pass, by which time the client has usually granted more.
+	if event.MillisBehind <= lagsFrom || event.Ended {
+		m.handBack()
+		return false
+	}
+	return true
+}

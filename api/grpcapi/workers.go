@@ -1,0 +1,148 @@
+package grpcapi
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/host/supervise"
+)
+
+const (
+	// workerBytes is what a worker holds while it waits, mostly in its stack.
+	workerBytes = 24 << 10
+
+	// A call has this many workers whose memory is not counted. One that takes longer than its patience is
+	// counted and frees its slot, so that members which wait for a hung node or store delay no others.
+	promptSlots, promptPatience = 16, 20 * time.Millisecond
+	bulkSlots, bulkPatience     = 16, 250 * time.Millisecond
+)
+
+// workQueue gives members a goroutine each, for one step that may block. It is safe for concurrent use.
+type workQueue struct {
+	call     *sharedCall
+	patience time.Duration
+
+	mu      sync.Mutex
+	slots   int // that are free
+	waiting []*member
+	closed  bool
+}
+
+// add takes a member from its holder.
+func (q *workQueue) add(m *member) {
+	m.handed.Store(true)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.waiting = append(q.waiting, m)
+	q.dispatch()
+}
+
+// dispatch starts workers for the free slots. The caller holds mu.
+func (q *workQueue) dispatch() {
+	for ; q.slots > 0 && len(q.waiting) > 0 && !q.closed; q.slots-- {
+		w := &worker{queue: q, member: q.waiting[0]}
+		q.waiting[0] = nil
+		q.waiting = q.waiting[1:]
+		q.call.busy.Go(w.run)
+	}
+}
+
+func (q *workQueue) free() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.slots++
+	q.dispatch()
+}
+
+// close lets no more workers start.
+func (q *workQueue) close() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.closed = true
+}
+
+// worker is the goroutine of one step of a member.
+type worker struct {
+	queue  *workQueue
+	member *member
+
+	mu       sync.Mutex
+	detached bool // it has left its slot
+}
+
+func (w *worker) run() {
+	m := w.member
+	overdue := time.AfterFunc(w.queue.patience, func() { w.detach() })
+	m.check(supervise.Call(m.call.ctx, w.step))
+	overdue.Stop()
+	w.mu.Lock()
+	if !w.detached {
+		w.detached = true
+		w.queue.free()
+	}
+	w.mu.Unlock()
+	m.call.out.flush()
+	m.handBack()
+}
+
+// detach frees the worker's slot, if there is memory for it to go on without one.
+func (w *worker) detach() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if m := w.member; !w.detached && (m.charged || m.call.service.members.TryAcquire(workerBytes)) {
+		m.charged, w.detached = true, true
+		w.queue.free()
+	}
+	return w.detached
+}
+
+// discharge gives back the memory for a worker. A member keeps it between steps as long as it needs workers,
+// so that a full node does not end a subscription that it has been serving.
+func (m *member) discharge() {
+	if m.charged {
+		m.charged = false
+		m.call.service.members.Release(workerBytes)
+	}
+}
+
+func (w *worker) step() error {
+	m, pushes := w.member, w.member.service.pushes
+	ctx, interrupt := context.WithCancelCause(m.call.ctx)
+	defer interrupt(nil)
+	m.mu.Lock()
+	over := m.over
+	m.interrupt = interrupt
+	m.mu.Unlock()
+	if over != nil {
+		return nil
+	}
+	if m.sub == nil {
+		return m.open(ctx)
+	}
+	if m.waits && !w.detach() {
+		return errNoRoom
+	}
+	pushes.join()
+	defer pushes.leave()
+	defer m.loans.settle()
+	defer m.stopWaiting()
+	if err := m.call.out.awaitRoom(ctx, pushes.share()); err != nil {
+		return err
+	}
+	ended, err := m.step(ctx)
+	if ended {
+		return errShardEnded
+	}
+	return err
+}
+
+// open begins the subscription.
+func (m *member) open(ctx context.Context) error {
+	err := m.begin(ctx, m.start)
+	if m.start = nil; m.sub != nil {
+		m.sub.OnChange(m.wake)
+		m.begun.Store(true)
+	}
+	return err
+}

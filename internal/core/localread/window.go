@@ -1,0 +1,79 @@
+package localread
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/runnel-io/runnel/internal/core/borrow"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// ErrWindowFull ends a read whose first block is in a pack that belongs to a later window.
+var ErrWindowFull = errors.New("the window of the sweep is full")
+
+// Window holds whole packs of one stream in one group, for one pass of a sweep. It covers consecutive packs
+// from the position of the first reader on, and loads each when it is first needed. Their bytes are not
+// verified; each block has a checksum. It is not safe for concurrent use.
+type Window struct {
+	// Limit is the position of the first pack after the window. It is 0 until a read has determined it.
+	Limit stream.Position
+	// Refused is the pack that the last ErrWindowFull was about.
+	Refused stream.Position
+	// Ahead is how many bytes after the last loaded pack have been requested from the disk.
+	Ahead int
+
+	room    int
+	readers []stream.Position // in order
+	packs   map[stream.Position][]byte
+	memory  borrow.Arena
+}
+
+// Begin empties the window for a pass of readers at the given positions, which must be in order.
+// No block from the previous pass may be used afterwards.
+func (w *Window) Begin(room int, readers []stream.Position) {
+	w.Release()
+	if w.packs == nil {
+		w.packs = map[stream.Position][]byte{}
+	}
+	w.room, w.readers, w.Limit = room, readers, 0
+}
+
+// Release gives back the window's memory.
+func (w *Window) Release() {
+	w.memory.Release()
+	clear(w.packs)
+}
+
+// Start returns the position of the first reader.
+func (w *Window) Start() stream.Position { return w.readers[0] }
+
+// Room returns how many bytes of packs the window can hold.
+func (w *Window) Room() int { return w.room }
+
+// Readers returns how many readers begin before Limit.
+func (w *Window) Readers() int {
+	n, _ := slices.BinarySearch(w.readers, w.Limit)
+	return n
+}
+
+// Pack returns the pack that begins at a position, or nil.
+func (w *Window) Pack(at stream.Position) []byte { return w.packs[at] }
+
+// Admit returns ErrWindowFull unless the window can take a pack. An empty window takes one of any size.
+func (w *Window) Admit(at stream.Position, bytes int) error {
+	if at < w.Limit && (len(w.packs) == 0 || w.memory.Held()+bytes <= w.room) {
+		return nil
+	}
+	w.Refused = at
+	return ErrWindowFull
+}
+
+// Load adds a pack, unless fill fails to write it. It then returns nil.
+func (w *Window) Load(at stream.Position, bytes int, fill func([]byte) bool) []byte {
+	pack := w.memory.Bytes(bytes)
+	if !fill(pack) {
+		return nil
+	}
+	w.packs[at] = pack
+	return pack
+}
