@@ -51,7 +51,7 @@ func TestStreamsKeepTheirSharesWhenServicesHoldThePool(t *testing.T) {
 				}
 				break
 			}
-			if open = append(open, sub); len(open) == 100 {
+			if open = append(open, sub); len(open) == 100*16 { // 16 share the memory of one call
 				t.Fatal("subscriptions are not limited")
 			}
 		}

@@ -247,7 +247,7 @@ func (l *callLog) take(method string) []string {
 func TestClientsFollowAMovingShard(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
-		const subscribe, topology = runnelv1.RecordService_Subscribe_FullMethodName, runnelv1.ClusterService_GetTopology_FullMethodName
+		const subscribe, topology = runnelv1.SubscriptionService_SubscribeShards_FullMethodName, runnelv1.ClusterService_GetTopology_FullMethodName
 		var reads, writes callLog
 		m, shard := startMover(t, 3), stream.ShardName(0)
 		reader, writer := m.node.Client(t, reads.option()), m.node.Client(t, writes.option())

@@ -182,7 +182,7 @@ func (c *sharedCall) start(id uint64, start *runnelv1.SubscribeStart) error {
 	return nil
 }
 
-var errNoRoom = stream.Errorf(stream.CodeOverloaded, "the node has no memory for more open subscriptions; close some, or %s", memory.Remedy)
+var errNoRoom = stream.Errorf(stream.CodeOverloaded, "the node has too many open subscriptions and no memory for more; close some, or %s", memory.Remedy)
 
 // reject waits for room, so that a client which does not read cannot pile up errors.
 func (c *sharedCall) reject(id uint64, why error) error {

@@ -15,11 +15,10 @@ import (
 const (
 	// leastSweep is how many members a stream needs for a sweep. Fewer read faster in parallel.
 	leastSweep = 16
-	// A window has windowPerMember for each member, within these bounds. That much expands to less than the
-	// least credit that the Go client gives a shard.
-	windowPerMember, leastWindow, mostWindow = 16 << 10, 2 << 20, 16 << 20
-	// maxPassed is how many passes in a row may serve only members that are further behind. Those can catch
-	// up meanwhile, and then share the packs with the others.
+	// The larger a window is, the more records share the fixed cost of a member's read.
+	leastWindow, mostWindow = 512 << 10, 16 << 20
+	// maxPassed is how many passes in a row may serve only the members that are furthest behind. Those can
+	// catch up meanwhile, and then share the packs with the others.
 	maxPassed = 4
 	// sweepFlush is how many bytes a sweep gathers for a message.
 	sweepFlush = 128 << 10
@@ -102,12 +101,7 @@ func (m *member) place() stream.Position { return max(m.at, m.nextPack) }
 func (s *sweep) pass(w *localread.Window, members []*member) (staying []*member) {
 	c := s.call
 	slices.SortFunc(members, func(a, b *member) int { return cmp.Compare(a.place(), b.place()) })
-	first := 0
-	for i, m := range members {
-		if m.passed >= maxPassed && m.passed > members[first].passed {
-			first = i
-		}
-	}
+	first := max(0, slices.IndexFunc(members, func(m *member) bool { return m.passed >= maxPassed }))
 	places := make([]stream.Position, 0, len(members))
 	for _, m := range members[first:] {
 		places = append(places, m.place())
@@ -115,16 +109,18 @@ func (s *sweep) pass(w *localread.Window, members []*member) (staying []*member)
 	// Others may end the pass to get its memory, as they may end a subscription that is slow to read.
 	ctx, end := context.WithCancelCause(c.ctx)
 	defer end(nil)
-	l, room := s.reserve(len(places), end)
+	l, room := s.reserve(end)
 	defer l.back()
-	w.Begin(room, places)
+	w.Begin(room, places, len(members) >= leastSweep)
 	defer w.Release()
 	defer c.out.flush()
 
 	share, staying := c.service.records.pushes.share(), members[:0]
 	for i, m := range members {
-		if m.failure() == nil && (i < first || w.Limit > 0 && m.place() >= w.Limit || c.out.awaitRoom(ctx, share) != nil || ctx.Err() != nil) {
-			m.passed++
+		if m.failure() == nil && (i < first || w.Excludes(m.place()) || c.out.awaitRoom(ctx, share) != nil || ctx.Err() != nil) {
+			if first == 0 {
+				m.passed++
+			}
 			staying = append(staying, m)
 		} else if l == nil {
 			c.bulk.add(m)
@@ -137,14 +133,15 @@ func (s *sweep) pass(w *localread.Window, members []*member) (staying []*member)
 
 // reserve returns the memory for a window, or nil if there is too little. Sweeps together take at most
 // half of the share, and never wait for it.
-func (s *sweep) reserve(members int, end context.CancelCauseFunc) (_ *loan, room int) {
+func (s *sweep) reserve(end context.CancelCauseFunc) (_ *loan, room int) {
 	pushes := s.call.service.records.pushes
 	fair := int(pushes.free.Capacity() / 2 / s.call.service.sweeps.Load())
-	room = min(max(members*windowPerMember, leastWindow), mostWindow, fair)
-	if room < leastWindow/4 {
-		return nil, 0
+	for room = min(mostWindow, fair); room >= leastWindow; room /= 2 {
+		if l := pushes.ask(room, end); l != nil {
+			return l, room
+		}
 	}
-	return pushes.ask(room, end), room
+	return nil, 0
 }
 
 // read reads for one member, and reports whether it stays in the sweep. Otherwise it has been handed on.
@@ -156,7 +153,7 @@ func (s *sweep) read(ctx context.Context, w *localread.Window, m *member, share 
 	arena := &borrow.Arena{}
 	event, outcome := m.sub.Sweep(ctx, w, arena, int(min(m.credit.Left(), uint64(share))))
 	if outcome == localread.Stored {
-		m.nextPack, m.passed = w.Refused, m.passed+1
+		m.nextPack = w.Refused
 		arena.Release()
 		return true
 	}

@@ -139,13 +139,13 @@ func (m *Machine) lag(ctx context.Context, id stream.ShardID, next stream.Positi
 
 // recordsBefore returns how many of the shard's records precede the one at p. If its run lists no
 // counts, the result is the number before that run.
-func (m *Machine) recordsBefore(id stream.ShardID, p, last stream.Position) (uint64, error) {
+func (m *Machine) recordsBefore(id stream.ShardID, p, last stream.Position) (_ uint64, err error) {
 	runs, err := m.openRuns(id, limit{last: last})
 	if err != nil {
 		return 0, err
 	}
-	ok, err := runs.locate(p, 0)
-	if err = errors.Join(err, runs.close()); err != nil || !ok {
+	defer func() { err = errors.Join(err, runs.close()) }()
+	if ok, err := runs.locate(p, 0); err != nil || !ok {
 		return 0, err
 	}
 	x := runs.current

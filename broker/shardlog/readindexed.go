@@ -32,7 +32,9 @@ func (m *Machine) readIndexed(ctx context.Context, call *replay.Call, id stream.
 		l.records = 1 // the list has all else that a lookup needs
 	}
 	for i < end && !full && err == nil {
-		wanted, had := l.wanted(x.Packs, i, end), len(blocks)
+		// One block more lets the call find out that it must stop.
+		until := i + 1 + sort.Search(end-i-1, func(n int) bool { return x.Packs[i+n].At >= call.Until() })
+		wanted, had := l.wanted(x.Packs, i, until), len(blocks)
 		blocks, err = m.appendBlocks(ctx, r, id, wanted, blocks)
 		short := len(blocks)-had < len(wanted)
 		for n := had; n < len(blocks); n++ {

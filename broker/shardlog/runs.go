@@ -1,6 +1,8 @@
 package shardlog
 
 import (
+	"sync"
+
 	"github.com/runnel-io/runnel/broker/internal/runindex"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -8,7 +10,8 @@ import (
 )
 
 // runs walks the runs of one shard: the stretches of its blocks that lie in one
-// segment each.
+// segment each. It returns a long run in an indexed class as several, which begin no earlier than the
+// block that was located.
 type runs struct {
 	m       *Machine
 	id      stream.ShardID
@@ -17,7 +20,18 @@ type runs struct {
 	current run
 	end     stream.Position // before which the blocks of current begin
 	afterMs int64           // when the run after current begins, if there is one
+
+	from    stream.Position // blocks that end before it are left out
+	floorMs int64
+	before  uint64          // the shard's records before the row of current
+	blocks  runindex.Blocks // the rest of that row
+	part    [partBlocks]inPack
 }
+
+// partBlocks is how many blocks of a run are decoded at once.
+const partBlocks = 128
+
+var runsPool = sync.Pool{New: func() any { return new(runs) }}
 
 func (m *Machine) openRuns(id stream.ShardID, l limit) (*runs, error) {
 	lo, _ := key.ShardSegmentBounds(m.group, id)
@@ -25,14 +39,23 @@ func (m *Machine) openRuns(id stream.ShardID, l limit) (*runs, error) {
 	if err != nil {
 		return nil, m.readError(id, run{}, err)
 	}
-	return &runs{m: m, id: id, it: it, last: l.last}, nil
+	r := runsPool.Get().(*runs)
+	r.m, r.id, r.it, r.last = m, id, it, l.last
+	return r, nil
 }
 
-func (r *runs) close() error { return r.it.Close() }
+// close ends the use of r, and of the list of its current run.
+func (r *runs) close() error {
+	err := r.it.Close()
+	r.m, r.it, r.current = nil, nil, run{}
+	runsPool.Put(r)
+	return err
+}
 
 // locate goes to the run that holds position from, or the first after it, and
 // past all runs whose every block arrived before floorMs.
 func (r *runs) locate(from stream.Position, floorMs int64) (bool, error) {
+	r.from, r.floorMs = from, floorMs
 	if !r.it.SeekLT(key.ShardSegment(r.m.group, r.id, from+1)) && !r.it.First() {
 		return false, r.m.readError(r.id, run{}, r.it.Error())
 	}
@@ -59,7 +82,7 @@ func (r *runs) skipTo(ms int64) (bool, error) {
 			hi = mid
 			continue
 		}
-		x, err := r.parse()
+		x, _, err := r.parse()
 		if err != nil {
 			return false, err
 		}
@@ -78,16 +101,24 @@ func (r *runs) skipTo(ms int64) (bool, error) {
 // load takes the run under the iterator and looks where the next one begins,
 // to which it leaves the iterator.
 func (r *runs) load() (bool, error) {
-	x, err := r.parse()
+	x, list, err := r.parse()
 	if err != nil {
 		return false, err
 	}
-	if x, err = runindex.DecodeRun(x.First, r.it.Value()); err != nil {
+	r.current, r.end, r.before = x, r.last+1, x.Before
+	// A search by time needs the whole list.
+	if r.blocks.Reset(x.First, nil); isIndexed(x.Segment.Class) && len(list) > 0 && x.FirstArrivalMs >= r.floorMs {
+		r.blocks.Reset(x.First, list)
+		err = r.loadPart()
+		r.blocks.Keep()
+	} else {
+		r.current, err = runindex.DecodeRun(x.First, r.it.Value())
+	}
+	if err != nil {
 		return false, r.m.corrupt(err)
 	}
-	r.current, r.end = x, r.last+1
 	if r.it.Next() {
-		after, err := r.parse()
+		after, _, err := r.parse()
 		if err != nil {
 			return false, err
 		}
@@ -96,22 +127,34 @@ func (r *runs) load() (bool, error) {
 	return true, r.m.readError(r.id, x, r.it.Error())
 }
 
+func (r *runs) loadPart() (err error) {
+	var skipped uint64
+	r.current.Packs, skipped, err = r.blocks.Next(r.part[:0], r.from, partBlocks)
+	r.current.Before = r.before + skipped
+	return err
+}
+
 func (r *runs) next() (bool, error) {
+	if r.blocks.More() {
+		if err := r.loadPart(); err != nil {
+			return false, r.m.corrupt(err)
+		}
+		return true, nil
+	}
 	if r.end > r.last || !r.it.Valid() {
 		return false, r.m.readError(r.id, r.current, r.it.Error())
 	}
 	return r.load()
 }
 
-// parse decodes the run under the iterator without its list of blocks.
-func (r *runs) parse() (run, error) {
+// parse decodes the run under the iterator except for its list of blocks.
+func (r *runs) parse() (x run, list []byte, err error) {
 	_, _, first, err := key.ParseShardSegment(r.it.Key())
-	if err != nil {
-		return run{}, r.m.corrupt(err)
+	if err == nil {
+		x, list, err = runindex.DecodeRunHead(first, r.it.Value())
 	}
-	x, _, err := runindex.DecodeRunHead(first, r.it.Value())
 	if err != nil {
-		return run{}, r.m.corrupt(err)
+		return run{}, nil, r.m.corrupt(err)
 	}
-	return x, nil
+	return x, list, nil
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/runnel-io/runnel/broker"
@@ -32,8 +34,12 @@ func (s lateShard) SendMsg(m any) error {
 	return s.ClientStream.SendMsg(m)
 }
 
+// delayShard gives each subscription a call of its own, so that one can be delayed alone.
 func delayShard(index uint32) grpc.DialOption {
 	return grpc.WithChainStreamInterceptor(func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+		if method == subscribeMethod {
+			return nil, status.Error(codes.Unimplemented, "unknown service")
+		}
 		s, err := open(ctx, desc, cc, method, opts...)
 		return lateShard{s, stream.ShardName(index)}, err
 	})

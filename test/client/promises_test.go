@@ -456,8 +456,11 @@ type startSpy struct {
 }
 
 func (s startSpy) SendMsg(m any) error {
-	if req, is := m.(*runnelv1.SubscribeRequest); is && req.GetStart() != nil {
-		s.starts <- req.GetStart()
+	req, _ := m.(*runnelv1.SubscribeShardsRequest)
+	for _, command := range req.GetCommands() {
+		if start := command.GetStart(); start != nil {
+			s.starts <- start
+		}
 	}
 	return s.ClientStream.SendMsg(m)
 }

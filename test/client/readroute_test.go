@@ -55,7 +55,7 @@ func (a *asked) option() client.Option {
 }
 
 const (
-	subscribeMethod = "/runnel.v1.RecordService/Subscribe"
+	subscribeMethod = "/runnel.v1.SubscriptionService/SubscribeShards"
 	readMethod      = "/runnel.v1.RecordService/ReadRecords"
 )
 

@@ -382,6 +382,12 @@ func (r *reachRun) inspect(response any) {
 		forwarded = m.GetForwarded()
 	case *runnelv1.SubscribeResponse:
 		forwarded = m.GetBlocks().GetForwarded()
+	case *wire.EventReader:
+		for _, e := range m.Events {
+			var push wire.Push
+			_, err := e.Decode(&push)
+			forwarded = forwarded || err != nil || push.Forwarded
+		}
 	}
 	if forwarded {
 		r.forwarded.Add(1)

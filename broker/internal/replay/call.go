@@ -63,6 +63,14 @@ type Call struct {
 	last      Region // the last of them
 }
 
+// Until returns the position of the first pack that the call will probably not read.
+func (c *Call) Until() stream.Position {
+	if w := c.memory.Window; w != nil && w.Excludes(w.Limit) {
+		return w.Limit
+	}
+	return stream.MaxPosition
+}
+
 // End releases the call's slot. blocks are those that the caller has read, by whatever means.
 func (c *Call) End(blocks []stream.Block) {
 	if c.priority == Bulk {
@@ -161,7 +169,7 @@ func (c *Call) nextBatch(all []Location) (batch []Location, size int) {
 	}
 	n := 0
 	for ; n < min(len(all), reads) && size < bytes; n++ {
-		if w := c.memory.Window; n > 0 && w != nil && w.Pack(all[n].Pack) != nil {
+		if w := c.memory.Window; n > 0 && w != nil && (w.Pack(all[n].Pack) != nil || w.Excludes(all[n].Pack)) {
 			break
 		}
 		size += int(all[n].Size)

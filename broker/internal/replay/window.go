@@ -85,6 +85,9 @@ func (r *Reader) loadPack(ctx context.Context, at Location) ([]byte, error) {
 	if w.Limit == 0 {
 		w.Limit = r.windowLimit(w)
 	}
+	if w.Excludes(at.Pack) {
+		return nil, w.Refuse(at.Pack)
+	}
 	if err := r.seek(at.Pack); err != nil {
 		return nil, err
 	}

@@ -64,22 +64,6 @@ func (x Run) putBlocks(dst []byte) []byte {
 	return dst
 }
 
-func readBlocks(r *staterows.Reader, next stream.Position) []InPack {
-	list := make([]InPack, r.Count(5))
-	r.Require(len(list) > 0 && next < stream.MaxPosition)
-	var records uint64
-	for i := range list {
-		gap, within, count := r.Position(), stream.Position(r.Uint32()), stream.Position(r.Uint32())
-		r.Require(gap < stream.MaxPosition-next && (i > 0 && within <= gap || i == 0 && gap == 0 && within < next))
-		at := next + gap - within
-		next, records = next+gap+count, records+uint64(count)
-		list[i] = InPack{At: at, End: uint32(within + count), Records: uint32(records), Offset: r.Uint32(), Size: r.Uint32()}
-		r.Require(count > 0 && next <= stream.MaxPosition && within+count <= math.MaxUint32 && list[i].Size > stream.BlockOverhead)
-	}
-	r.Require(records <= math.MaxUint32)
-	return list
-}
-
 // putPacks appends the list of a run in packs of a format version before 5.
 func (x Run) putPacks(dst []byte) []byte {
 	dst = varint.Append(dst, uint64(x.First-x.Packs[0].At), uint64(len(x.Packs)-1))
@@ -120,11 +104,13 @@ func DecodeRun(first stream.Position, b []byte) (Run, error) {
 	if len(list) == 0 {
 		return x, err
 	}
-	r := staterows.NewReader(list)
 	if IsIndexed(x.Segment.Class) {
-		x.Packs = readBlocks(r, first)
-	} else {
-		x.Packs = readPacks(r, first)
+		var blocks Blocks
+		blocks.Reset(first, list)
+		x.Packs, _, err = blocks.Next(make([]InPack, 0, blocks.left), 0, math.MaxInt)
+		return x, err
 	}
+	r := staterows.NewReader(list)
+	x.Packs = readPacks(r, first)
 	return x, r.End("shard-segment row")
 }

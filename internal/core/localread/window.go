@@ -23,19 +23,21 @@ type Window struct {
 	Ahead int
 
 	room    int
+	together bool
 	readers []stream.Position // in order
 	packs   map[stream.Position][]byte
 	memory  borrow.Arena
 }
 
 // Begin empties the window for a pass of readers at the given positions, which must be in order.
-// No block from the previous pass may be used afterwards.
-func (w *Window) Begin(room int, readers []stream.Position) {
+// If together is set, readers of small blocks stop at Limit even if they do not use the window, so that
+// they stay close to each other. No block from the previous pass may be used afterwards.
+func (w *Window) Begin(room int, readers []stream.Position, together bool) {
 	w.Release()
 	if w.packs == nil {
 		w.packs = map[stream.Position][]byte{}
 	}
-	w.room, w.readers, w.Limit = room, readers, 0
+	w.room, w.readers, w.together, w.Limit = room, readers, together, 0
 }
 
 // Release gives back the window's memory.
@@ -59,13 +61,23 @@ func (w *Window) Readers() int {
 // Pack returns the pack that begins at a position, or nil.
 func (w *Window) Pack(at stream.Position) []byte { return w.packs[at] }
 
+// Excludes reports whether readers must leave a pack to a later pass.
+func (w *Window) Excludes(at stream.Position) bool {
+	return w.together && w.Limit > 0 && at >= w.Limit
+}
+
+// Refuse returns ErrWindowFull for a pack.
+func (w *Window) Refuse(at stream.Position) error {
+	w.Refused = at
+	return ErrWindowFull
+}
+
 // Admit returns ErrWindowFull unless the window can take a pack. An empty window takes one of any size.
 func (w *Window) Admit(at stream.Position, bytes int) error {
 	if at < w.Limit && (len(w.packs) == 0 || w.memory.Held()+bytes <= w.room) {
 		return nil
 	}
-	w.Refused = at
-	return ErrWindowFull
+	return w.Refuse(at)
 }
 
 // Load adds a pack, unless fill fails to write it. It then returns nil.

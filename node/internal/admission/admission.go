@@ -36,7 +36,7 @@ func Streams(plan *memory.Plan) grpc.ServerOption {
 				ss.SetTrailer(map[string][]string{wire.PutsRead: {"0"}}) // so that the client may send its batches again
 			}
 			return wire.Status(stream.Errorf(stream.CodeOverloaded,
-				"the node has no memory for more open %s; close some, or %s", what, memory.Remedy))
+				"the node has too many open %s and no memory for more; close some, or %s", what, memory.Remedy))
 		}
 		defer share.Release(streamBytes)
 		return handle(srv, ss)
