@@ -96,7 +96,7 @@ func TestTheEndOfAContextEndsOneCall(t *testing.T) {
 	sub.begin()
 	sub.interrupt(call) // comes late, as the end of a context may
 	l.add("b")
-	b, err = sub.try()
+	b, err = sub.try(nil, false)
 	if r := only(t, b, err); string(r.Data) != "b" || r.Sequence.Position != 2 {
 		t.Fatalf("got %q at %d", r.Data, r.Sequence.Position)
 	}

@@ -69,6 +69,9 @@ func (g *group) join(p program) {
 		consumer.WithCredit(pick(p.rng, 1<<10, 1<<20)),
 		consumer.WithRetry(0, 50*time.Millisecond, time.Second),
 	}
+	if len(g.members)%2 == 1 {
+		m.opts = append(m.opts, consumer.WithBorrowing())
+	}
 	g.members = append(g.members, m)
 	g.w.programs.Go(func() { m.repeat(g.w.reading, m.consume) })
 }

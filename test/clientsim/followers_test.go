@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/grpc/metadata"
+
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testkit/simcluster"
 	"github.com/runnel-io/runnel/stream"
@@ -16,6 +18,9 @@ type follower struct {
 	w    *world
 	opts []client.SubscribeOption
 
+	ownCalls bool // it has a call for each shard, as released clients do
+	batches  int  // that it has asked for
+
 	// world.mu guards these.
 	reading *reading  // of the current call of Follow; nil before its first record
 	busyTo  time.Time // it does not call Next before then
@@ -26,8 +31,9 @@ func (w *world) startFollowers() {
 		nil,
 		{client.WithCredit(1 << 10)}, // so little that a slow follower leaves its backlog on the server
 		{client.FromReplicas(5 * time.Second)},
+		{client.WithCredit(8 << 10)},
 	} {
-		f := &follower{program: w.newProgram(fmt.Sprint("follower ", i)), w: w}
+		f := &follower{program: w.newProgram(fmt.Sprint("follower ", i)), w: w, ownCalls: i == 3}
 		f.opts = append(opts, client.OnExpired(f.onExpired))
 		w.followers = append(w.followers, f)
 		w.programs.Go(func() {
@@ -41,6 +47,9 @@ func (w *world) startFollowers() {
 func (f *follower) follow(ctx context.Context) {
 	w, changes := f.w, 0
 	w.locked(func() { f.reading, changes = nil, w.orders.changes })
+	if f.ownCalls {
+		ctx = metadata.AppendToOutgoingContext(ctx, "follower", f.name)
+	}
 	source, err := f.client.Follow(ctx, w.orders.name, client.Horizon(), f.opts...)
 	started := err == nil
 	if started {
@@ -61,7 +70,7 @@ func (f *follower) follow(ctx context.Context) {
 
 func (f *follower) drain(ctx context.Context, source *client.Follower) error {
 	for {
-		batch, err := source.Next(ctx)
+		batch, err := f.next(ctx, source)
 		if err != nil {
 			return err
 		}
@@ -76,6 +85,15 @@ func (f *follower) drain(ctx context.Context, source *client.Follower) error {
 		})
 		sleep(ctx, max(busy, simcluster.UpTo(f.rng, 40*time.Millisecond)))
 	}
+}
+
+// next borrows every other batch, which is overwritten afterwards.
+func (f *follower) next(ctx context.Context, source *client.Follower) (*client.Batch, error) {
+	if f.batches++; f.batches%2 == 0 {
+		return source.Next(ctx)
+	}
+	borrowed, err := source.Borrow(ctx)
+	return (*client.Batch)(borrowed), err
 }
 
 func (f *follower) process(r *record) {

@@ -22,11 +22,11 @@ type Window struct {
 	// Ahead is how many bytes after the last loaded pack have been requested from the disk.
 	Ahead int
 
-	room    int
+	room     int
 	together bool
-	readers []stream.Position // in order
-	packs   map[stream.Position][]byte
-	memory  borrow.Arena
+	readers  []stream.Position // in order
+	packs    map[stream.Position][]byte
+	memory   borrow.Arena
 }
 
 // Begin empties the window for a pass of readers at the given positions, which must be in order.

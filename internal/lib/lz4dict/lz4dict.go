@@ -7,7 +7,10 @@ package lz4dict
 
 import (
 	"encoding/binary"
+	"errors"
 	"math/bits"
+
+	"github.com/pierrec/lz4/v4"
 )
 
 // The limits keep every offset below 64 KiB, as the format requires.
@@ -97,4 +100,15 @@ func appendLength(dst []byte, n int) []byte {
 		dst = append(dst, 255)
 	}
 	return append(dst, byte(n))
+}
+
+var errInvalid = errors.New("it is not an LZ4 block of its declared size")
+
+// Expand fills plain, and never writes beyond it. The format has no checksum, so a wrong dictionary can give
+// wrong bytes without an error.
+func Expand(plain, encoded, dictionary []byte) error {
+	if n, err := lz4.UncompressBlockWithDict(encoded, plain[:len(plain):len(plain)], dictionary); err != nil || n != len(plain) {
+		return errInvalid
+	}
+	return nil
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/pierrec/lz4/v4"
-
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
@@ -24,9 +22,6 @@ func roundTrip(t *testing.T, dictionary, plain []byte) int {
 	got := make([]byte, len(plain))
 	if err := Expand(got, encoded, dictionary); err != nil || !kept || !bytes.Equal(got, plain) {
 		t.Fatalf("%d bytes with a dictionary of %d: %v", len(plain), len(dictionary), err)
-	}
-	if n, err := lz4.UncompressBlockWithDict(encoded, got, dictionary); len(plain) > 0 && (err != nil || !bytes.Equal(got[:n], plain)) {
-		t.Fatalf("the LZ4 library cannot expand %d bytes with a dictionary of %d: %v", len(plain), len(dictionary), err)
 	}
 	return len(encoded)
 }
@@ -55,29 +50,6 @@ func FuzzRoundTrip(f *testing.F) {
 	f.Fuzz(func(t *testing.T, dictionary, plain []byte) {
 		if len(plain) > 0 {
 			roundTrip(t, dictionary[:min(len(dictionary), MaxDictionaryBytes)], plain[:min(len(plain), MaxInputBytes)])
-		}
-	})
-}
-
-// FuzzExpand checks that whatever Expand accepts means the same to the LZ4 library.
-func FuzzExpand(f *testing.F) {
-	var e Encoder
-	e.Reset(event(1))
-	f.Add(event(1), e.Append(nil, event(2)), uint16(len(event(2))))
-	f.Add([]byte("abc"), []byte{0x1f, 'x', 2, 0, 1, 0x50, '1', '2', '3', '4', '5'}, uint16(26)) // a match that overlaps itself
-	f.Add([]byte("abc"), []byte{0x04, 2, 0, 0x50, '1', '2', '3', '4', '5'}, uint16(13))         // one that leaves the dictionary
-	f.Add([]byte("abc"), []byte{0xf0, 255, 255}, uint16(600))
-	f.Fuzz(func(t *testing.T, dictionary, encoded []byte, size uint16) {
-		memory, want := make([]byte, int(size)+stride), make([]byte, size)
-		err := Expand(memory[:size], encoded, dictionary)
-		if !bytes.Equal(memory[size:], make([]byte, stride)) {
-			t.Fatal("Expand has written beyond its buffer")
-		}
-		if err != nil || size == 0 {
-			return
-		}
-		if n, err := lz4.UncompressBlockWithDict(encoded, want, dictionary); err != nil || !bytes.Equal(want[:n], memory[:size]) {
-			t.Fatalf("Expand gives %q, and the library %q, %v", memory[:size], want[:n], err)
 		}
 	})
 }
