@@ -52,27 +52,19 @@ var blockLists = sync.Pool{New: func() any { return new([]block) }}
 func (b *Batch) Records() iter.Seq[StoredRecord] {
 	return func(yield func(StoredRecord) bool) {
 		for i := range b.blocks {
-			if !b.blocks[i].yield(b.shard, yield) {
-				return
+			in := &b.blocks[i]
+			r := StoredRecord{
+				Sequence:  stream.Sequence{CreatedSec: b.shard.createdSec, ArrivedSec: in.arrivedMs / 1000, Shard: b.shard.index},
+				ArrivedMs: in.arrivedMs, Encrypted: in.encrypted,
+			}
+			for c := in.records.Cursor(); c.Position < in.last; {
+				r.PartitionKey, r.Data = c.Next()
+				if r.Sequence.Position = c.Position; c.Position >= in.first && !yield(r) {
+					return
+				}
 			}
 		}
 	}
-}
-
-func (b *block) yield(of shardOf, yield func(StoredRecord) bool) bool {
-	for p, r := range b.records.From(b.first) {
-		if p > b.last {
-			break
-		}
-		ok := yield(StoredRecord{
-			Sequence:     stream.Sequence{CreatedSec: of.createdSec, Position: p, ArrivedSec: b.arrivedMs / 1000, Shard: of.index},
-			PartitionKey: r.PartitionKey, Data: r.Data, ArrivedMs: b.arrivedMs, Encrypted: b.encrypted,
-		})
-		if !ok {
-			return false
-		}
-	}
-	return true
 }
 
 // Len returns the number of records in the batch.

@@ -41,6 +41,7 @@ type member struct {
 	silent   int                      // reviews since its last message
 	rested   *time.Timer              // wakes it when its rate limit allows a read; may be nil
 	charged  bool                     // it has memory for a worker that waits
+	narrow   bool                     // it replays, and its stream has too few members for a sweep
 	nextPack stream.Position          // of its next block, if a sweep has found that out
 	passed   int                      // how many passes of a sweep have gone by without it
 
@@ -125,6 +126,7 @@ func (m *member) serve(share int) {
 		m.waits = false
 		m.discharge()
 	}
+	m.narrow = outcome == localread.Stored && c.streams[m.as.Stream] < leastSweep
 	switch outcome {
 	case localread.CaughtUp:
 		if keepAlive || !m.told || m.behind > 0 {
@@ -137,10 +139,10 @@ func (m *member) serve(share int) {
 			m.wake()
 		}
 	case localread.Stored:
-		if c.streams[m.as.Stream] >= leastSweep {
-			c.sweepOf(m).add(m)
-		} else {
+		if m.narrow {
 			c.bulk.add(m)
+		} else {
+			c.sweepOf(m).add(m)
 		}
 	case localread.MustWait:
 		c.prompt.add(m)

@@ -18,7 +18,7 @@ const (
 	bulkSlots, bulkPatience     = 16, 250 * time.Millisecond
 )
 
-// workQueue gives members a goroutine each, for one step that may block. It is safe for concurrent use.
+// workQueue gives members a goroutine each, for a step that may block. It is safe for concurrent use.
 type workQueue struct {
 	call     *sharedCall
 	patience time.Duration
@@ -55,6 +55,13 @@ func (q *workQueue) free() {
 	q.dispatch()
 }
 
+// roomy reports whether a member that came now would get a worker at once.
+func (q *workQueue) roomy() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.slots > 0
+}
+
 // close lets no more workers start.
 func (q *workQueue) close() {
 	q.mu.Lock()
@@ -62,7 +69,7 @@ func (q *workQueue) close() {
 	q.closed = true
 }
 
-// worker is the goroutine of one step of a member.
+// worker is the goroutine of a member.
 type worker struct {
 	queue  *workQueue
 	member *member
@@ -127,14 +134,20 @@ func (w *worker) step() error {
 	defer pushes.leave()
 	defer m.loans.settle()
 	defer m.stopWaiting()
-	if err := m.call.out.awaitRoom(ctx, pushes.share()); err != nil {
-		return err
+	for {
+		if err := m.call.out.awaitRoom(ctx, pushes.share()); err != nil {
+			return err
+		}
+		ended, err := m.step(ctx)
+		if ended {
+			return errShardEnded
+		}
+		// A narrow replay keeps its goroutine, whose stack has grown, unless another member needs the slot.
+		if err != nil || !m.narrow || m.waits || !m.hasCredit() || m.sub.Rest() > 0 || ctx.Err() != nil || !w.queue.roomy() {
+			return err
+		}
+		m.call.out.flush()
 	}
-	ended, err := m.step(ctx)
-	if ended {
-		return errShardEnded
-	}
-	return err
 }
 
 // open begins the subscription.

@@ -47,6 +47,15 @@ func compressed(t *testing.T, body []byte, count int) (stream.Block, error) {
 	return stream.ParseCompressedBlock(stream.AppendCompressedBlock(nil, h, frames.Append(nil, frames.Fast, body), stream.ShardID{}, nil))
 }
 
+func collect(r Records) map[stream.Position]stream.Record {
+	all := map[stream.Position]stream.Record{}
+	for c := r.Cursor(); len(all) < r.count; {
+		key, data := c.Next()
+		all[c.Position] = stream.Record{PartitionKey: key, Data: data}
+	}
+	return all
+}
+
 func TestOpenYieldsTheRecordsOfPlainAndCompressedBlocks(t *testing.T) {
 	plain, err := stream.ParseBlock(stream.AppendBlock(nil, stream.BlockHeader{First: 7}, records))
 	if err != nil {
@@ -58,7 +67,7 @@ func TestOpenYieldsTheRecordsOfPlainAndCompressedBlocks(t *testing.T) {
 	}
 	for _, b := range []stream.Block{plain, packed} {
 		r, err := Open(make([]byte, BodySize(b)), b)
-		if got, want := maps.Collect(r.From(8)), maps.Collect(plain.From(8)); err != nil || len(got) != 2 || !reflect.DeepEqual(got, want) {
+		if got, want := collect(r), maps.Collect(plain.All()); err != nil || len(got) != 3 || !reflect.DeepEqual(got, want) {
 			t.Errorf("got %v, %v", got, err)
 		}
 	}
@@ -98,7 +107,7 @@ func FuzzOpen(f *testing.F) {
 		defer a.Release()
 		want, wantErr := a.Expand(b)
 		got, err := Open(a.Bytes(BodySize(b)), b)
-		if (err == nil) != (wantErr == nil) || err == nil && fmt.Sprint(maps.Collect(got.From(0))) != fmt.Sprint(maps.Collect(want.All())) {
+		if (err == nil) != (wantErr == nil) || err == nil && fmt.Sprint(collect(got)) != fmt.Sprint(maps.Collect(want.All())) {
 			t.Fatalf("Open returns %v, and Expand %v", err, wantErr)
 		}
 	})

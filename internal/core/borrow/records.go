@@ -2,7 +2,6 @@ package borrow
 
 import (
 	"encoding/binary"
-	"iter"
 	"unsafe"
 
 	"github.com/runnel-io/runnel/internal/core/compression"
@@ -43,8 +42,8 @@ func Open(dst []byte, b stream.Block) (Records, error) {
 	}
 	var sum uint64
 	for i := range r.count {
-		key, data := r.sizes(i)
-		sum += uint64(key) + uint64(data)
+		entry := dst[i*stream.BlockRecordOverhead:]
+		sum += uint64(binary.LittleEndian.Uint16(entry)) + uint64(binary.LittleEndian.Uint32(entry[2:]))
 	}
 	if sum != h.Bytes {
 		return Records{}, stream.Errorf(stream.CodeCorrupt, "block's records total %d bytes, but its header declares %d", sum, h.Bytes)
@@ -52,24 +51,24 @@ func Open(dst []byte, b stream.Block) (Records, error) {
 	return r, nil
 }
 
-func (r Records) sizes(i int) (key uint16, data uint32) {
-	entry := r.body[i*stream.BlockRecordOverhead:]
-	return binary.LittleEndian.Uint16(entry), binary.LittleEndian.Uint32(entry[2:])
+// Cursor returns a cursor before the first record.
+func (r Records) Cursor() Cursor {
+	table := r.count * stream.BlockRecordOverhead
+	return Cursor{Position: r.first - 1, table: r.body[:table], rest: r.body[table:]}
 }
 
-// From returns an iterator over the records at or after position p. Keys and data alias the body.
-func (r Records) From(p stream.Position) iter.Seq2[stream.Position, stream.Record] {
-	return func(yield func(stream.Position, stream.Record) bool) {
-		rest := r.body[r.count*stream.BlockRecordOverhead:]
-		for i := range r.count {
-			keySize, dataSize := r.sizes(i)
-			key, end := int(keySize), int(keySize)+int(dataSize)
-			if at := r.first + stream.Position(i); at >= p {
-				if !yield(at, stream.Record{PartitionKey: unsafe.String(unsafe.SliceData(rest), key), Data: rest[key:end:end]}) {
-					return
-				}
-			}
-			rest = rest[end:]
-		}
-	}
+// Cursor walks the records of a block. Keys and data alias its body.
+type Cursor struct {
+	Position stream.Position // of the record that Next has returned
+
+	table, rest []byte
+}
+
+// Next returns the next record. It must not be called after the block's last position.
+func (c *Cursor) Next() (key string, data []byte) {
+	keySize := int(binary.LittleEndian.Uint16(c.table))
+	end := keySize + int(binary.LittleEndian.Uint32(c.table[2:]))
+	key, data = unsafe.String(unsafe.SliceData(c.rest), keySize), c.rest[keySize:end:end]
+	c.Position, c.table, c.rest = c.Position+1, c.table[stream.BlockRecordOverhead:], c.rest[end:]
+	return key, data
 }
