@@ -58,7 +58,7 @@ func (r Reader) Read(ctx context.Context, q Range, maxRecords, maxBytes int, loc
 		if readErr != nil || len(objects) == 0 {
 			return blocks, readErr
 		}
-		if blocks, readErr = r.merge(ctx, part, maxRecords, maxBytes, blocks, objects); readErr != nil {
+		if blocks, readErr = r.merge(ctx, part, q.Last, maxRecords, maxBytes, blocks, objects); readErr != nil {
 			if expired, err := changed(); err != nil || !expired {
 				return nil, readErr
 			}
@@ -72,7 +72,8 @@ func (r Reader) Read(ctx context.Context, q Range, maxRecords, maxBytes int, loc
 }
 
 // merge returns the blocks of the source that has the first block of q, up to where another begins.
-func (r Reader) merge(ctx context.Context, q Range, maxRecords, maxBytes int, blocks []stream.Block, objects []Object) ([]stream.Block, error) {
+// The shard is read ahead up to position last.
+func (r Reader) merge(ctx context.Context, q Range, last stream.Position, maxRecords, maxBytes int, blocks []stream.Block, objects []Object) ([]stream.Block, error) {
 	end := q.Last + 1
 	for _, o := range objects {
 		if o.First >= end || len(blocks) > 0 && o.First > blocks[0].Last() {
@@ -81,6 +82,7 @@ func (r Reader) merge(ctx context.Context, q Range, maxRecords, maxBytes int, bl
 		}
 		res, err := r.Client.Read(ctx, o.Ref(r.Group), tier.Query{
 			Shard: q.Shard, From: q.From, End: end, FloorMs: q.FloorMs, MaxRecords: maxRecords, MaxBytes: maxBytes,
+			Following: func(n int) []tier.Ref { return r.following(o, q.Shard, last, n) },
 		})
 		if err != nil && !planted.On(planted.TierSkipUnreadable) {
 			return nil, err
@@ -97,6 +99,24 @@ func (r Reader) merge(ctx context.Context, q Range, maxRecords, maxBytes int, bl
 		blocks = blocks[:i:i]
 	}
 	return blocks, nil
+}
+
+// following returns up to n objects of o's class that may hold the shard's records after o, up to position last.
+func (r Reader) following(o Object, id stream.ShardID, last stream.Position, n int) (refs []tier.Ref) {
+	if o.Last >= last {
+		return nil
+	}
+	const maxRows = 256 // a quiet shard may be in few objects
+	lo, hi := evictedKey(r.Group, id.Stream, o.Segment.Class, o.Last+1), evictedKey(r.Group, id.Stream, o.Segment.Class, pastClass)
+	// The read that needs an unreadable row reports the error.
+	_ = walk(r.Store, r.Group, lo, hi, func(c *cursor) {
+		for ok, rows := c.first(), 0; ok && c.First <= last && len(refs) < n && rows < maxRows; ok, rows = c.next(), rows+1 {
+			if !c.Lost() && c.Shards.MayHave(id.Index) {
+				refs = append(refs, c.Ref(r.Group))
+			}
+		}
+	})
+	return refs
 }
 
 // RecordsBefore returns how many records a shard had before its record at p, if that has been evicted.

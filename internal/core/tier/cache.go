@@ -25,94 +25,163 @@ type entry struct {
 
 	// The rest is guarded by Client.mu.
 	bytes        int64
-	unread       bool   // it was read ahead, and no reader has asked for it
-	older, newer *entry // nil while it is being downloaded
-	// For an index: the shard that was read last, and how often that has changed.
-	lastShard    uint32
-	shardChanges int
+	request      *request // nil once it is loaded and not unread
+	unread       bool     // it was read ahead, and no reader has asked for it
+	older, newer *entry   // nil while it is being downloaded
+	visits       *visits  // of a loaded index
 }
 
-// cache is an LRU cache that also decides how far to read ahead. Entries count from the start of their
-// download but cannot be evicted before its end, so downloads must be limited to the capacity:
-// readers may wait for one half of it, and the other half is for reading ahead. Pages are held and
-// counted expanded.
+func (e *entry) loading() bool { return e.older == nil }
+
+// A ring lists loaded entries in the order of their eviction.
+type ring struct {
+	head  entry // head.newer is the oldest entry, and head.older the newest
+	bytes int64
+}
+
+func (r *ring) init() { r.head.older, r.head.newer = &r.head, &r.head }
+
+func (r *ring) insertAfter(older, e *entry) {
+	e.older, e.newer = older, older.newer
+	e.older.newer, e.newer.older = e, e
+	r.bytes += e.bytes
+}
+
+func (r *ring) pushNewest(e *entry) { r.insertAfter(r.head.older, e) }
+func (r *ring) pushOldest(e *entry) { r.insertAfter(&r.head, e) }
+
+func (r *ring) remove(e *entry) {
+	e.older.newer, e.newer.older = e.newer, e.older
+	e.older, e.newer = nil, nil
+	r.bytes -= e.bytes
+}
+
+// cache holds indexes and expanded pages. Entries count from the start of their download but cannot be
+// evicted before its end, so Client.downloads must keep downloads below the capacity.
+//
+// A replay uses each page once. Entries that have been read are therefore evicted before unread ones,
+// except for an eighth of the cache, which keeps the indexes and the pages that are partly read.
 type cache struct {
 	capacity, bytes int64
 	limit           int64 // the capacity, or less while the node is short of memory
 	entries         map[cacheKey]*entry
-	ring            entry // ring.newer is the oldest entry, and ring.older the newest
+	read, unread    ring
 
-	loadingBytes, unreadBytes int64
-	// window is how far to read ahead. It grows while that pays off, and shrinks faster when entries
-	// are evicted unread, as happens when there are more readers than the cache has room for.
-	window int64
+	aheadBytes int64 // of unread entries, loaded or not
+	holders    int64 // the number of sequences that have unread entries
 }
 
 func newCache(capacity int64) *cache {
 	c := &cache{capacity: capacity, limit: capacity, entries: map[cacheKey]*entry{}}
-	c.ring.older, c.ring.newer = &c.ring, &c.ring
-	c.window = c.maxSpan()
+	c.read.init()
+	c.unread.init()
 	return c
 }
 
-// maxSpan limits both the size of one read and the window.
+// maxSpan limits the size of one read.
 func (c *cache) maxSpan() int64 { return min(c.capacity/8, 8<<20) }
 
-func (c *cache) adjustWindow(by int64) { c.window = max(0, min(c.window+by, c.maxSpan())) }
+// rangeBytes returns the size of a request that reads ahead. Below 2 MiB, the cost of a request is a large
+// part of the total for the node and for the store. Larger requests leave room for fewer at a time.
+func (c *cache) rangeBytes() int64 { return min(c.maxSpan(), max(2<<20, c.capacity/maxDownloads)) }
 
-// aheadBytes returns how much one more download may read ahead.
-func (c *cache) aheadBytes() int64 {
-	return min(c.window, c.limit/2-max(c.unreadBytes, c.loadingBytes))
+// aheadLimit returns how much all sequences together may read ahead.
+func (c *cache) aheadLimit() int64 { return c.limit / 4 * 3 }
+
+// share returns a sequence's equal part of aheadLimit.
+func (c *cache) share(s *sequence) int64 {
+	if s.aheadBytes > 0 {
+		return c.aheadLimit() / c.holders
+	}
+	return c.aheadLimit() / (c.holders + 1)
+}
+
+// aheadRoom returns how much more can be read ahead without evicting an unread entry.
+func (c *cache) aheadRoom() int64 {
+	return min(c.aheadLimit()-c.aheadBytes, c.limit/8*7-(c.bytes-c.read.bytes))
 }
 
 // get returns an entry for a reader, or nil.
 func (c *cache) get(key cacheKey) *entry {
 	e := c.entries[key]
-	if e == nil {
-		return nil
-	}
-	if e.unread {
+	switch {
+	case e == nil:
+	case e.loading():
+		e.request.awaited = true
 		c.clearUnread(e)
-		c.adjustWindow(e.bytes / 16)
-	}
-	if e.older != nil {
+	default:
 		c.unlink(e)
-		c.link(e)
+		c.read.pushNewest(e)
 	}
 	return e
 }
 
 // begin adds an entry whose download starts. The caller must call finish.
-func (c *cache) begin(key cacheKey, bytes int64, ahead bool) *entry {
-	e := &entry{key: key, loaded: make(chan struct{}), unread: ahead}
+func (c *cache) begin(key cacheKey, bytes int64, r *request, unread bool) *entry {
+	e := &entry{key: key, loaded: make(chan struct{}), request: r, unread: unread}
 	c.entries[key] = e
-	c.resize(e, bytes+entryOverhead)
-	c.loadingBytes += e.bytes
-	if !ahead {
-		c.adjustWindow(bytes / 256) // so that a closed window is eventually tried again
+	if unread {
+		r.unread++
 	}
+	c.resize(e, bytes+entryOverhead)
+	c.evict()
 	return e
 }
 
 // finish wakes the readers of an entry, which turned out to take bytes. Errors are not cached.
 func (c *cache) finish(e *entry, bytes int64) {
-	c.loadingBytes -= e.bytes
-	if e.err != nil {
+	c.resize(e, bytes+entryOverhead)
+	switch {
+	case e.err != nil || c.entries[e.key] != e:
+		c.clearUnread(e)
 		c.remove(e)
-	} else {
-		c.link(e)
-		c.resize(e, bytes+entryOverhead)
+	case e.unread:
+		c.unread.pushNewest(e)
+	default:
+		e.request = nil
+		c.read.pushNewest(e)
 	}
+	c.evict()
 	close(e.loaded)
 }
 
+// abandon gives up the unread entries of a request. Those that are loaded become the first to be evicted.
+// The download is cancelled unless a reader has asked for a part of it.
+func (c *cache) abandon(r *request) {
+	for part := r.from; part < r.to && r.unread > 0; part++ {
+		switch e := c.entries[cacheKey{r.ref, part}]; {
+		case e == nil || e.request != r || !e.unread:
+		case e.loading():
+			if c.clearUnread(e); !r.awaited {
+				delete(c.entries, e.key) // no reader may wait for a cancelled download
+			}
+		default:
+			c.unlink(e)
+			c.read.pushOldest(e)
+		}
+	}
+	if !r.awaited {
+		r.cancel()
+	}
+}
+
+// resize must not be called for an entry that is in a ring.
 func (c *cache) resize(e *entry, bytes int64) {
 	if e.unread {
-		c.unreadBytes += bytes - e.bytes
+		c.addAhead(e.request.sequence, bytes-e.bytes)
 	}
 	c.bytes += bytes - e.bytes
 	e.bytes = bytes
-	c.evict()
+}
+
+func (c *cache) addAhead(s *sequence, bytes int64) {
+	if s.aheadBytes == 0 {
+		c.holders++
+	}
+	c.aheadBytes += bytes
+	if s.aheadBytes += bytes; s.aheadBytes == 0 {
+		c.holders--
+	}
 }
 
 // LimitCache makes the cache keep at most that many bytes beside its downloads, and never more than it
@@ -126,35 +195,38 @@ func (c *Client) LimitCache(bytes int64) int64 {
 }
 
 func (c *cache) evict() {
-	for c.bytes > c.limit && c.ring.newer != &c.ring {
-		oldest := c.ring.newer
-		if oldest.unread {
-			c.adjustWindow(-oldest.bytes / 2)
+	for c.bytes > c.limit && c.read.bytes+c.unread.bytes > 0 {
+		e := c.read.head.newer
+		if c.read.bytes <= c.limit/8 && c.unread.bytes > 0 {
+			e = c.unread.head.older // the newest is needed last
 		}
-		c.unlink(oldest)
-		c.remove(oldest)
+		c.unlink(e)
+		c.remove(e)
 	}
 }
 
-func (c *cache) remove(e *entry) {
+// unlink takes a loaded entry out of its ring, and ends its time as an unread entry.
+func (c *cache) unlink(e *entry) {
+	if e.unread {
+		c.unread.remove(e)
+	} else {
+		c.read.remove(e)
+	}
 	c.clearUnread(e)
+	e.request = nil
+}
+
+func (c *cache) remove(e *entry) {
 	c.bytes -= e.bytes
-	delete(c.entries, e.key)
+	if c.entries[e.key] == e {
+		delete(c.entries, e.key)
+	}
 }
 
 func (c *cache) clearUnread(e *entry) {
 	if e.unread {
 		e.unread = false
-		c.unreadBytes -= e.bytes
+		e.request.unread--
+		c.addAhead(e.request.sequence, -e.bytes)
 	}
-}
-
-func (c *cache) link(e *entry) {
-	e.older, e.newer = c.ring.older, &c.ring
-	e.older.newer, e.newer.older = e, e
-}
-
-func (c *cache) unlink(e *entry) {
-	e.older.newer, e.newer.older = e.newer, e.older
-	e.older, e.newer = nil, nil
 }

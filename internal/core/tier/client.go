@@ -21,8 +21,10 @@ type Client struct {
 	cancel    context.CancelFunc
 	downloads *semaphore.Weighted
 
-	mu    sync.Mutex
-	cache *cache
+	mu          sync.Mutex
+	cache       *cache
+	sequences   map[sequenceKey][]*sequence
+	aheadWeight int64 // the part of downloads that requests for reading ahead hold
 
 	statsMu sync.Mutex
 	stats   Stats
@@ -30,9 +32,9 @@ type Client struct {
 
 // NewClient returns a Client whose cache and downloads hold about memoryBytes; 0 selects 32 MiB.
 func NewClient(store Store, memoryBytes int64) *Client {
-	c := &Client{store: store, cache: newCache(cmp.Or(memoryBytes, 32<<20))}
+	c := &Client{store: store, cache: newCache(cmp.Or(memoryBytes, 32<<20)), sequences: map[sequenceKey][]*sequence{}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	c.downloads = semaphore.NewWeighted(c.cache.capacity / 2)
+	c.downloads = semaphore.NewWeighted(c.downloadLimit())
 	return c
 }
 

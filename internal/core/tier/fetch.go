@@ -12,16 +12,32 @@ import (
 // maxDownloads limits the concurrent requests of Read.
 const maxDownloads = 32
 
-// weight returns the share of Client.downloads that a download takes if readers wait for that many bytes.
+// A request is one download for the cache. Client.mu guards it.
+type request struct {
+	ref      Ref
+	from, to int   // its parts are [from, to)
+	weight   int64 // its share of Client.downloads
+	cancel   context.CancelFunc
+	awaited  bool // a reader has asked for one of its entries before that was loaded
+
+	// These fields are set if it reads ahead.
+	sequence *sequence
+	consumed int64 // sequence.consumed when it began
+	unread   int   // the number of its unread entries
+}
+
+// downloadLimit returns the size of Client.downloads.
+func (c *Client) downloadLimit() int64 { return c.cache.capacity / 8 * 7 }
+
+// weight returns the share of Client.downloads that a download of that many bytes takes.
 func (c *Client) weight(bytes int64) int64 {
-	all := c.cache.capacity / 2
+	all := c.downloadLimit()
 	return max(all/maxDownloads, min(bytes, all))
 }
 
 // obtain returns a cached or pending entry. If there is none, it waits for its turn to download that
-// many bytes and calls begin with c.mu held. begin adds entries to the cache, the first of them for key,
-// and returns them with the function that downloads them.
-func (c *Client) obtain(ctx context.Context, key cacheKey, bytes int64, begin func() ([]*entry, func())) (entries []*entry, hit bool, err error) {
+// many bytes and calls begin with c.mu held. begin starts the request and returns its entries from key on.
+func (c *Client) obtain(ctx context.Context, key cacheKey, bytes int64, begin func(*request) []*entry) (entries []*entry, hit bool, err error) {
 	c.mu.Lock()
 	e := c.cache.get(key)
 	c.mu.Unlock()
@@ -38,15 +54,28 @@ func (c *Client) obtain(ctx context.Context, key cacheKey, bytes int64, begin fu
 		c.downloads.Release(weight)
 		return []*entry{e}, true, nil
 	}
-	entries, load := begin()
-	c.start(weight, load)
-	return entries, false, nil
+	return begin(&request{ref: key.ref, weight: weight, awaited: true}), false, nil
 }
 
-func (c *Client) start(weight int64, load func()) {
+// start runs the download of a request that has acquired its weight. c.mu must be held.
+func (c *Client) start(r *request, load func(context.Context)) {
+	ctx, cancel := context.WithCancel(c.ctx)
+	r.cancel = cancel
+	if r.unread > 0 {
+		r.sequence.add(r)
+	}
+	var ahead int64
+	if !r.awaited {
+		ahead = r.weight
+	}
+	c.aheadWeight += ahead
 	go func() {
-		defer c.downloads.Release(weight)
-		load()
+		load(ctx)
+		cancel()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.aheadWeight -= ahead
+		c.downloads.Release(r.weight)
 	}()
 }
 
@@ -65,18 +94,13 @@ func (e *entry) wait(ctx context.Context) error {
 	}
 }
 
+// indexLoadBytes returns the size of an object's encoded and decoded index together.
+func (r Ref) indexLoadBytes() int64 { return int64(r.IndexBytes) * 5 / 2 }
+
 // index returns the loaded entry of an object's index.
 func (c *Client) index(ctx context.Context, ref Ref) (*entry, error) {
-	key, bytes := cacheKey{ref, indexPart}, int64(ref.IndexBytes)*5/2 // encoded and decoded
-	entries, _, err := c.obtain(ctx, key, bytes, func() ([]*entry, func()) {
-		e := c.cache.begin(key, bytes, false)
-		return []*entry{e}, func() {
-			var held int64
-			if e.index, e.err = readIndex(c.ctx, c, ref); e.err == nil {
-				held = sliceBytes(e.index.chunks) + sliceBytes(e.index.compressed)
-			}
-			c.finish(e, held)
-		}
+	entries, _, err := c.obtain(ctx, cacheKey{ref, indexPart}, ref.indexLoadBytes(), func(r *request) []*entry {
+		return []*entry{c.beginIndex(r)}
 	})
 	if err != nil {
 		return nil, err
@@ -84,118 +108,106 @@ func (c *Client) index(ctx context.Context, ref Ref) (*entry, error) {
 	return entries[0], entries[0].wait(ctx)
 }
 
-// A span is a range of an object's chunks: a reader needs those in [from, to), and those in
-// [behind, ahead) are likely to be needed soon.
+// beginIndex starts a request for an index. c.mu must be held.
+func (c *Client) beginIndex(r *request) *entry {
+	r.from, r.to = indexPart, indexPart+1
+	e := c.cache.begin(cacheKey{r.ref, indexPart}, r.ref.indexLoadBytes(), r, !r.awaited)
+	c.start(r, func(ctx context.Context) {
+		var held int64
+		if e.index, e.err = readIndex(ctx, c, r.ref); e.err == nil {
+			e.visits = &visits{read: make([]bool, len(e.index.chunks))}
+			held = sliceBytes(e.index.chunks) + sliceBytes(e.index.compressed) + sliceBytes(e.visits.read)
+		}
+		c.finish(e, held)
+	})
+	return e
+}
+
+// A span is the chunks [from, to) of an object.
 type span struct {
 	*index
 
-	ref                     Ref
-	behind, from, to, ahead int
+	ref      Ref
+	from, to int
 }
 
-// fetch returns the entries of the pages that s needs. They may still be loading.
-func (c *Client) fetch(ctx context.Context, s span) ([]*entry, error) {
-	// Widen s to whole pages. The functions below rely on that.
-	s.from, s.to = s.pageOf(s.from).from, s.pageOf(s.to-1).to
+func (s span) with(from, to int) span {
+	s.from, s.to = from, to
+	return s
+}
+
+func (s span) bytes() int64 {
+	if s.from >= s.to {
+		return 0
+	}
+	return s.chunks[s.to-1].end() - s.chunks[s.from].offset
+}
+
+// wholePages widens s to the bounds of pages.
+func (s span) wholePages() span {
+	if s.from >= s.to {
+		return s
+	}
+	return s.with(s.pageOf(s.from).from, s.pageOf(s.to-1).to)
+}
+
+// cacheBytes returns about what a page adds to the cache.
+func (p page) cacheBytes() int64 { return int64(p.bytes) + entryOverhead }
+
+// fetch returns the entries of the pages that hold s. They may still be loading.
+func (c *Client) fetch(ctx context.Context, s span, ahead lookahead) ([]*entry, error) {
+	s = s.wholePages()
 	needed, hits := make([]*entry, 0, s.to-s.from), 0
 	for s.from < s.to {
-		bytes := s.chunks[s.to-1].end() - s.chunks[s.from].offset + s.pageOf(s.from).bufferBytes()
-		entries, hit, err := c.obtain(ctx, cacheKey{s.ref, s.from}, bytes, func() ([]*entry, func()) { return c.beginPages(s) })
+		bytes := s.bytes() + int64(s.to-s.from)*entryOverhead + s.pageOf(s.from).bufferBytes()
+		entries, hit, err := c.obtain(ctx, cacheKey{s.ref, s.from}, bytes, func(r *request) []*entry {
+			missing := s.with(s.from, s.from)
+			for missing.to < s.to && c.cache.entries[cacheKey{s.ref, missing.to}] == nil {
+				missing.to = s.pageOf(missing.to).to
+			}
+			return c.beginPages(r, c.widen(r, missing, ahead), missing)
+		})
 		if err != nil {
 			return nil, err
 		}
 		if hit {
 			hits++
 		}
-		for i := 0; i < len(entries) && s.from < s.to; i++ {
-			needed, s.from = append(needed, entries[i]), s.pageOf(s.from).to
-		}
+		needed = append(needed, entries...)
+		s.from = s.pageOf(entries[len(entries)-1].key.part).to
 	}
 	c.count(func(s *Stats) {
 		s.CacheHits += uint64(hits)
 		s.CacheMisses += uint64(len(needed) - hits)
 	})
-	if hits == len(needed) {
-		s.from = needed[0].key.part
-		c.readAhead(s)
-	}
 	return needed, nil
 }
 
-// readAhead starts the next download once a reader is within half a window of needing it.
-func (c *Client) readAhead(s span) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.cache.aheadBytes() < c.cache.window {
-		return // a short request would cost more than it saves
-	}
-	// A window can hold thousands of small pages, so only a read that crosses a step searches it.
-	if step := c.cache.window/32 + 1; s.chunks[s.from].offset/step == s.chunks[s.to-1].end()/step {
-		return
-	}
-	for s.from = s.to; s.from < s.ahead; {
-		next := s.pageOf(s.from).to
-		if s.chunks[next-1].end()-s.chunks[s.to].offset > c.cache.window/2 {
-			return
-		}
-		if c.cache.entries[cacheKey{s.ref, s.from}] != nil {
-			s.from = next
-			continue
-		}
-		if weight := c.weight(0); c.downloads.TryAcquire(weight) {
-			_, load := c.beginPages(s)
-			c.start(weight, load)
-		}
-		return
-	}
-}
-
-// requestStart returns the chunk at which a request for s begins, at most room bytes before s.from.
-// Shards are read only roughly in order, and a gap before s.from would take several short requests.
-func (c *Client) requestStart(s span, room int64) int {
-	first := s.from
-	for first > s.behind {
-		p := s.pageOf(first - 1)
-		if room -= int64(p.bytes) + entryOverhead; room < 0 || c.cache.entries[cacheKey{s.ref, p.from}] != nil {
-			break
-		}
-		first = p.from
-	}
-	return first
-}
-
-// beginPages adds the entries for one request, which ends at the first page that is cached or
-// beyond the window. It returns those from s.from on. c.mu must be held.
-func (c *Client) beginPages(s span) (_ []*entry, load func()) {
+// beginPages starts a request for the whole pages of s, none of which is in the cache. It returns the
+// entries of those in needed, and marks the others as unread. c.mu must be held.
+func (c *Client) beginPages(r *request, s, needed span) (awaited []*entry) {
 	var (
 		entries     []*entry
-		behind      int // how many of them precede s.from
 		bufferBytes int64
 	)
-	room := c.cache.aheadBytes()
-	for i := c.requestStart(s, room/2); i < s.ahead && c.cache.entries[cacheKey{s.ref, i}] == nil; {
-		p, ahead := s.pageOf(i), i < s.from || i >= s.to
+	r.from, r.to = s.from, s.to
+	for i := s.from; i < s.to; {
+		p, unread := s.pageOf(i), i < needed.from || i >= needed.to
 		// The pages share one buffer for their compressed bytes. Each is charged what it adds to that.
-		bytes := int64(p.bytes) + max(0, p.bufferBytes()-bufferBytes)
-		if ahead {
-			if room -= bytes + entryOverhead; room < 0 && i > s.from {
-				break
-			}
+		e := c.cache.begin(cacheKey{s.ref, i}, int64(p.bytes)+max(0, p.bufferBytes()-bufferBytes), r, unread)
+		if entries = append(entries, e); !unread {
+			awaited = append(awaited, e)
 		}
-		if i < s.from {
-			behind++
-		}
-		entries = append(entries, c.cache.begin(cacheKey{s.ref, i}, bytes, ahead))
 		i, bufferBytes = p.to, max(bufferBytes, p.bufferBytes())
 	}
-	return entries[behind:], func() { c.loadPages(s.ref.Name, s.index, entries) }
+	c.start(r, func(ctx context.Context) { c.loadPages(ctx, s, entries) })
+	return awaited
 }
 
-// loadPages downloads adjacent pages and publishes each as it arrives. Each has its own memory, so
+// loadPages downloads adjacent pages and publishes each once it is verified. Each has its own memory, so
 // that evicting it frees that. A corrupt page does not fail its neighbours.
-func (c *Client) loadPages(name string, x *index, entries []*entry) {
-	first, last := x.pageOf(entries[0].key.part), x.pageOf(entries[len(entries)-1].key.part)
-	d := download{store: c, name: name, offset: first.offset, end: last.end()}
+func (c *Client) loadPages(ctx context.Context, s span, entries []*entry) {
+	d := download{store: c, name: s.ref.Name, offset: s.pageOf(s.from).offset, end: s.pageOf(s.to - 1).end()}
 	defer d.close()
 	var (
 		failed         error
@@ -203,15 +215,15 @@ func (c *Client) loadPages(name string, x *index, entries []*entry) {
 		blocks         int // in the previous page, as an estimate for the next
 	)
 	for _, e := range entries {
-		p := x.pageOf(e.key.part)
+		p := s.pageOf(e.key.part)
 		if failed == nil {
 			e.page.blocks = make([]stream.Block, 0, blocks+blocks/8)
 			stored = e.page.prepare(p, &buffer)
-			failed = d.read(c.ctx, stored)
+			failed = d.read(ctx, stored)
 		}
 		if e.err = failed; failed == nil {
-			if err := e.page.parse(x, p, stored); err != nil {
-				e.err = corrupt(name, err)
+			if err := e.page.parse(s.index, p, stored); err != nil {
+				e.err = corrupt(s.ref.Name, err)
 			}
 			blocks = len(e.page.blocks)
 		}

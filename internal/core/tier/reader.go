@@ -19,6 +19,10 @@ type Query struct {
 	// The read ends with the block that reaches one of these limits. Records before From do not count.
 	// MaxBytes counts the records' uncompressed size.
 	MaxRecords, MaxBytes int
+
+	// Following returns up to n objects that hold the shard's next blocks, in order, for reading ahead.
+	// It may be nil. Read calls it at most once, before it returns.
+	Following func(n int) []Ref
 }
 
 // Result is what a read found.
@@ -60,20 +64,30 @@ func (c *Client) read(ctx context.Context, ref Ref, q Query) (Result, error) {
 	if from >= end {
 		return Result{}, nil
 	}
-	to := from + q.needed(x.chunks[from:end], c.cache.maxSpan())
-	s := span{ref: ref, index: x, from: from, to: to, behind: from, ahead: end}
-	switch {
-	case q.MaxRecords <= 1: // a seek
-		s.ahead = to
-	case c.manyShardsRead(object, q.Shard.Index):
-		s.behind, s.ahead = 0, len(x.chunks)
+	s, ahead := c.plan(object, q, span{x, ref, from, from + q.needed(x.chunks[from:end], c.cache.maxSpan())}, end)
+	var res Result
+	entries, err := c.fetch(ctx, s, ahead)
+	if err == nil {
+		c.readAhead(q, s, ahead)
+		res, err = q.await(ctx, s, entries)
 	}
-	entries, err := c.fetch(ctx, s)
-	if err != nil {
-		return Result{}, err
+	res.More = err == nil && (res.More || s.to < end)
+	switch seq := ahead.sequence; {
+	case seq == nil:
+	case err == nil:
+		c.advance(seq, ref, q, res)
+	case !seq.key.sweep || ctx.Err() == nil: // a sweep outlasts a reader that leaves
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.end(seq)
 	}
-	res := Result{Before: x.chunks[from].before, More: to < end}
-	for i := from; i < to; i++ {
+	return res, err
+}
+
+// await waits for the entries of the chunks s, and returns their matching blocks.
+func (q Query) await(ctx context.Context, s span, entries []*entry) (Result, error) {
+	res := Result{Before: s.chunks[s.from].before}
+	for i := s.from; i < s.to; i++ {
 		if len(entries) > 1 && entries[1].key.part == i {
 			entries = entries[1:]
 		}
@@ -86,26 +100,14 @@ func (c *Client) read(ctx context.Context, ref Ref, q Query) (Result, error) {
 			break
 		}
 		blocks := e.page.chunk(i - e.key.part)
-		if i == from { // the other chunks have about as many blocks
-			res.Blocks = make([]stream.Block, 0, min((to-from)*len(blocks), max(q.MaxRecords, 1)))
+		if i == s.from { // the other chunks have about as many blocks
+			res.Blocks = make([]stream.Block, 0, min((s.to-s.from)*len(blocks), max(q.MaxRecords, 1)))
 		}
 		if q.collect(&res, blocks) {
 			break
 		}
 	}
 	return res, nil
-}
-
-// manyShardsRead notes a read of an object, and reports whether the object seems to be replayed as a
-// whole. One request should then also fetch the neighbouring shards.
-func (c *Client) manyShardsRead(object *entry, shard uint32) bool {
-	const many = 4
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if object.lastShard != shard {
-		object.lastShard, object.shardChanges = shard, min(object.shardChanges+1, many)
-	}
-	return object.shardChanges == many
 }
 
 func (q *Query) skips(last stream.Position, arrivedMs int64) bool {
