@@ -23,6 +23,7 @@
 //     of 10 records are timed with and without a replay of the 1,000 shards.
 //   - tiered: the same replay from 8 and 1,000 shards whose records are only in a SeaweedFS
 //     server on this machine, alternating with a plain download of their objects.
+//     -store-delay puts the server at a distance, for both.
 //   - scaling: CPU time by number of shards and nodes. The speed of a shared machine
 //     drifts, so each size runs next to a cluster of the first size. Both are warmed up
 //     with 200 MB per node and take turns of 75,000 records, up to 250,000 per group,

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/bench/internal/delay"
 	"github.com/runnel-io/runnel/bench/internal/harness"
 )
 
@@ -27,6 +28,8 @@ type bench struct {
 	cold      bool // restart the nodes and drop their files from the page cache before each replay
 	push      bool // replay by subscribing instead of polling
 	report    report
+
+	storeDelay time.Duration // added to each round trip to the object store of tiered
 }
 
 // scenario is one measurement, on nodes of its own.
@@ -46,7 +49,10 @@ var scenarios = []scenario{
 	{"scaling", runScaling},
 }
 
-func main() { harness.Main("onenode", run) }
+func main() {
+	delay.RunIfHelper()
+	harness.Main("onenode", run)
+}
 
 func run(ctx context.Context, args []string) error {
 	b := &bench{shards: []int{1, 10, 100, 1000, 10_000}}
@@ -67,6 +73,7 @@ func run(ctx context.Context, args []string) error {
 	flags.IntVar(&b.rounds, "rounds", 3, "`COUNT` of rounds per size in the scaling scenario, which reports the mean, and in replay, which reports the median")
 	flags.BoolVar(&b.cold, "cold", false, "drop the node's files from the page cache before each round of the replay scenario")
 	flags.BoolVar(&b.push, "push", false, "subscribe instead of polling in the replay scenario")
+	flags.DurationVar(&b.storeDelay, "store-delay", 0, "`DURATION` to add to each round trip to the object store in the tiered scenario")
 	only := flags.String("only", "", "comma-separated `NAMES` of the scenarios to run (default all): "+names())
 	parent := flags.String("dir", "bin", "`DIR` for temporary data, on the disk to measure")
 	markdown := flags.String("markdown", "", "also write the results to `FILE` as Markdown")

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/runnel-io/runnel/bench/internal/delay"
 	"github.com/runnel-io/runnel/bench/internal/harness"
 )
 
@@ -25,6 +26,13 @@ func runTiered(ctx context.Context, b *bench) error {
 		return err
 	}
 	defer server.Kill()
+	if b.storeDelay > 0 {
+		network := &delay.Network{Delay: b.storeDelay / 2}
+		defer network.Close()
+		if err := server.reachThrough(ctx, network); err != nil {
+			return err
+		}
+	}
 	for _, shards := range []int{8, 1000} {
 		// The stream is filled before tiering is on, because the short local age would close segments early.
 		r, err := b.fill(ctx, shards)

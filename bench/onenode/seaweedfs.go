@@ -7,10 +7,12 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/bench/internal/delay"
 	"github.com/runnel-io/runnel/bench/internal/harness"
 	"github.com/runnel-io/runnel/internal/testkit/freeport"
 	"github.com/runnel-io/runnel/objectstore"
@@ -59,6 +61,17 @@ func (s *s3Server) createBucket(ctx context.Context) error {
 		return nil // An attempt that timed out has created it.
 	}
 	_, err := s.client.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: new(s3Bucket)})
+	return err
+}
+
+// reachThrough sends the requests of nodes and of download through a proxy that delays them.
+func (s *s3Server) reachThrough(ctx context.Context, network *delay.Network) error {
+	proxy, err := network.Proxy(strings.TrimPrefix(s.query.Get("endpoint"), "http://"))
+	if err != nil {
+		return err
+	}
+	s.query.Set("endpoint", "http://"+proxy)
+	s.client, err = objectstore.S3Client(ctx, "SeaweedFS", s.query)
 	return err
 }
 
