@@ -437,3 +437,31 @@ func TestLagInEvictedRecords(t *testing.T) {
 		t.Errorf("near the end: %+v, %v; want exactly 7 records", lag, err)
 	}
 }
+
+func TestAReplayRequestsLaterObjectsAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := withTier(newReplica(t, 0))
+		x.indexed = true
+		x.opened(x.at, spec(0, 24), spec(1, 24))
+		for _, shard := range []uint32{0, 0, 1, 0} {
+			x.put(x.at, id(shard), []stream.Record{{PartitionKey: "k", Data: make([]byte, 10<<10)}})
+			x.evict(x.m.Segments()[0].SegmentID)
+		}
+		requested := make(chan string, 100)
+		x.remote.SetHook(func(_ context.Context, _ tiertest.Op, name string) error { requested <- name; return nil })
+		for next, reads := stream.Position(1), 0; reads < 2; reads++ {
+			var err error
+			_, next, err = x.m.Read(id(0), next, 0, 100, 1<<20)
+			x.must(err)
+		}
+		synctest.Wait()
+		close(requested)
+		names := map[string]bool{}
+		for name := range requested {
+			names[name] = true
+		}
+		if objects := x.evicted(); names[objects[2].Name(1)] || !names[objects[3].Name(1)] {
+			t.Errorf("got requests for %v, want the shard's third object and not the other shard's", names)
+		}
+	})
+}

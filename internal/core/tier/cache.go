@@ -27,11 +27,13 @@ type entry struct {
 	bytes        int64
 	request      *request // nil once it is loaded and not unread
 	unread       bool     // it was read ahead, and no reader has asked for it
-	older, newer *entry   // nil while it is being downloaded
-	visits       *visits  // of a loaded index
+	wanted       bool     // a page that the last read has not finished
+	ring         *ring    // nil while it is being downloaded
+	older, newer *entry
+	visits       *visits // of a loaded index
 }
 
-func (e *entry) loading() bool { return e.older == nil }
+func (e *entry) loading() bool { return e.ring == nil }
 
 // A ring lists loaded entries in the order of their eviction.
 type ring struct {
@@ -42,7 +44,7 @@ type ring struct {
 func (r *ring) init() { r.head.older, r.head.newer = &r.head, &r.head }
 
 func (r *ring) insertAfter(older, e *entry) {
-	e.older, e.newer = older, older.newer
+	e.ring, e.older, e.newer = r, older, older.newer
 	e.older.newer, e.newer.older = e, e
 	r.bytes += e.bytes
 }
@@ -52,20 +54,25 @@ func (r *ring) pushOldest(e *entry) { r.insertAfter(&r.head, e) }
 
 func (r *ring) remove(e *entry) {
 	e.older.newer, e.newer.older = e.newer, e.older
-	e.older, e.newer = nil, nil
+	e.ring, e.older, e.newer = nil, nil, nil
 	r.bytes -= e.bytes
 }
 
 // cache holds indexes and expanded pages. Entries count from the start of their download but cannot be
 // evicted before its end, so Client.downloads must keep downloads below the capacity.
 //
-// A replay uses each page once. Entries that have been read are therefore evicted before unread ones,
-// except for an eighth of the cache, which keeps the indexes and the pages that are partly read.
+// A replay uses most pages once, so entries that have been read are evicted before unread ones, and pass
+// through the cache quickly. Those that the next read needs again, which are indexes and unfinished
+// pages, get a second chance in an eighth of the cache.
+//
+//	download --> unread --get--> read --index or wanted--> kept
+//	                              ^---------- get ----------'
 type cache struct {
 	capacity, bytes int64
 	limit           int64 // the capacity, or less while the node is short of memory
 	entries         map[cacheKey]*entry
-	read, unread    ring
+
+	unread, read, kept ring
 
 	aheadBytes int64 // of unread entries, loaded or not
 	holders    int64 // the number of sequences that have unread entries
@@ -75,15 +82,16 @@ func newCache(capacity int64) *cache {
 	c := &cache{capacity: capacity, limit: capacity, entries: map[cacheKey]*entry{}}
 	c.read.init()
 	c.unread.init()
+	c.kept.init()
 	return c
 }
 
 // maxSpan limits the size of one read.
 func (c *cache) maxSpan() int64 { return min(c.capacity/8, 8<<20) }
 
-// rangeBytes returns the size of a request that reads ahead. Below 2 MiB, the cost of a request is a large
-// part of the total for the node and for the store. Larger requests leave room for fewer at a time.
-func (c *cache) rangeBytes() int64 { return min(c.maxSpan(), max(2<<20, c.capacity/maxDownloads)) }
+// rangeBytes returns the size of a request that reads ahead. Smaller requests cost the node and
+// the store more for each byte, and larger ones leave room for fewer at a time.
+func (c *cache) rangeBytes() int64 { return min(c.maxSpan(), max(3<<20, c.capacity/maxDownloads)) }
 
 // aheadLimit returns how much all sequences together may read ahead.
 func (c *cache) aheadLimit() int64 { return c.limit / 4 * 3 }
@@ -98,7 +106,7 @@ func (c *cache) share(s *sequence) int64 {
 
 // aheadRoom returns how much more can be read ahead without evicting an unread entry.
 func (c *cache) aheadRoom() int64 {
-	return min(c.aheadLimit()-c.aheadBytes, c.limit/8*7-(c.bytes-c.read.bytes))
+	return min(c.aheadLimit()-c.aheadBytes, c.limit/16*15-(c.bytes-c.read.bytes))
 }
 
 // get returns an entry for a reader, or nil.
@@ -112,6 +120,7 @@ func (c *cache) get(key cacheKey) *entry {
 	default:
 		c.unlink(e)
 		c.read.pushNewest(e)
+		e.wanted = false
 	}
 	return e
 }
@@ -195,23 +204,40 @@ func (c *Client) LimitCache(bytes int64) int64 {
 }
 
 func (c *cache) evict() {
-	for c.bytes > c.limit && c.read.bytes+c.unread.bytes > 0 {
-		e := c.read.head.newer
-		if c.read.bytes <= c.limit/8 && c.unread.bytes > 0 {
-			e = c.unread.head.older // the newest is needed last
+	for c.bytes > c.limit {
+		e := c.victim()
+		if e == nil {
+			return
 		}
-		c.unlink(e)
-		c.remove(e)
+		again := e.ring == &c.read && (e.wanted || e.key.part == indexPart) && e.bytes <= c.limit/8
+		if c.unlink(e); again {
+			c.kept.pushNewest(e)
+		} else {
+			c.remove(e)
+		}
 	}
+}
+
+// victim returns the next entry to evict, or nil if all are being downloaded.
+func (c *cache) victim() *entry {
+	switch {
+	case c.kept.bytes > c.limit/8:
+		return c.kept.head.newer
+	case c.read.bytes > c.limit/16:
+		return c.read.head.newer
+	case c.unread.bytes > 0:
+		return c.unread.head.older // the newest is needed last
+	case c.read.bytes > 0:
+		return c.read.head.newer
+	case c.kept.bytes > 0:
+		return c.kept.head.newer
+	}
+	return nil
 }
 
 // unlink takes a loaded entry out of its ring, and ends its time as an unread entry.
 func (c *cache) unlink(e *entry) {
-	if e.unread {
-		c.unread.remove(e)
-	} else {
-		c.read.remove(e)
-	}
+	e.ring.remove(e)
 	c.clearUnread(e)
 	e.request = nil
 }

@@ -26,6 +26,7 @@ type lookahead struct {
 
 	sequence *sequence
 	window   int64 // how far beyond the read to download
+	left     int64 // what the sequence has yet to read of the object after this read
 	follow   bool  // start requests beside the read's own
 }
 
@@ -40,12 +41,14 @@ func (c *Client) plan(object *entry, q Query, s span, end int) (span, lookahead)
 	defer c.mu.Unlock()
 	first := c.cache.entries[cacheKey{s.ref, s.pageOf(s.from).from}]
 	s, late := c.ready(s)
-	a := lookahead{stretch: stretch{span: s.with(s.from, end).wholePages()}, follow: true}
+	a := lookahead{stretch: stretch{span: s.with(s.from, end).wholePages()}, left: s.with(s.to, end).bytes(), follow: true}
 	key := sequenceKey{shard: q.Shard}
-	if own.bytes() < rangeBytes && (object.visits.visit(s, own, first != nil) || first != nil && first.unread && first.request.sequence.key.sweep) {
+	crowded := object.visits.visit(s, own, first != nil) || first != nil && first.unread && first.request.sequence.key.sweep
+	if crowded && own.bytes() < rangeBytes {
 		key = sequenceKey{shard: stream.ShardID{Stream: q.Shard.Stream}, sweep: true}
-		// A read that misses may be far from the others, so it only widens its own request.
-		a = lookahead{stretch: stretch{s.with(0, len(s.chunks)), object.visits.read}, follow: first != nil}
+		a.stretch = stretch{s.with(0, len(s.chunks)), object.visits.read}
+		a.left = a.bytes() - object.visits.bytes
+		a.follow = first != nil // a read that misses may be far from the others, so it only widens its own request
 	}
 	a.sequence = c.sequenceOf(key, q.From)
 	if key.sweep { // it began with the reads by which it was recognized
@@ -153,15 +156,15 @@ func (c *Client) readAhead(q Query, s span, a lookahead) {
 	if s.to < a.to && s.chunks[s.from].offset/step == s.chunks[s.to-1].end()/step {
 		return
 	}
-	rest := stretch{s.with(s.to, a.to), a.skip}
 	// An index must arrive before its pages can be requested, so indexes are read twice as far ahead.
 	var following []Ref
-	if rest.bytes() < 2*a.window && q.Following != nil {
+	if a.left < 2*a.window && q.Following != nil {
 		following = q.Following(maxFollowing)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	open, distance := c.fill(a.sequence, rest, a.window), rest.bytes()
+	// Pages are requested in the order in which they are needed. A sweep can end anywhere in an object.
+	open, distance := c.fill(a.sequence, stretch{s.with(s.to, a.to), a.skip}, a.window) || a.sequence.key.sweep, a.left
 	for _, ref := range following {
 		if distance >= 2*a.window {
 			return

@@ -37,6 +37,8 @@ type Result struct {
 
 // Read returns the first blocks that match q. It may stop short of q's limits: at a few MiB, or
 // before a page that cannot be read, whose error the next Read then returns.
+//
+// If a read continues an earlier one, Read also starts to download what follows it.
 func (c *Client) Read(ctx context.Context, ref Ref, q Query) (Result, error) {
 	if c == nil {
 		return Result{}, errNoStore(ref.Name)
@@ -69,14 +71,14 @@ func (c *Client) read(ctx context.Context, ref Ref, q Query) (Result, error) {
 	entries, err := c.fetch(ctx, s, ahead)
 	if err == nil {
 		c.readAhead(q, s, ahead)
-		res, err = q.await(ctx, s, entries)
+		res, entries, err = q.await(ctx, s, entries)
 	}
 	res.More = err == nil && (res.More || s.to < end)
-	switch seq := ahead.sequence; {
-	case seq == nil:
-	case err == nil:
-		c.advance(seq, ref, q, res)
-	case !seq.key.sweep || ctx.Err() == nil: // a sweep outlasts a reader that leaves
+	switch seq, left := ahead.sequence, ctx.Err() != nil; {
+	case seq == nil || left && seq.key.sweep: // a sweep outlasts a reader that leaves
+	case err == nil && !left:
+		c.advance(seq, ref, q, res, entries)
+	default:
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.end(seq)
@@ -84,9 +86,10 @@ func (c *Client) read(ctx context.Context, ref Ref, q Query) (Result, error) {
 	return res, err
 }
 
-// await waits for the entries of the chunks s, and returns their matching blocks.
-func (q Query) await(ctx context.Context, s span, entries []*entry) (Result, error) {
-	res := Result{Before: s.chunks[s.from].before}
+// await waits for the entries of the chunks s, and returns their matching blocks. If it stops at
+// q's limits, it also returns the entries that it has not finished.
+func (q Query) await(ctx context.Context, s span, entries []*entry) (res Result, unfinished []*entry, err error) {
+	res.Before = s.chunks[s.from].before
 	for i := s.from; i < s.to; i++ {
 		if len(entries) > 1 && entries[1].key.part == i {
 			entries = entries[1:]
@@ -94,7 +97,7 @@ func (q Query) await(ctx context.Context, s span, entries []*entry) (Result, err
 		e := entries[0]
 		if err := e.wait(ctx); err != nil {
 			if len(res.Blocks) == 0 {
-				return Result{}, err
+				return Result{}, nil, err
 			}
 			res.More = true
 			break
@@ -107,7 +110,10 @@ func (q Query) await(ctx context.Context, s span, entries []*entry) (Result, err
 			break
 		}
 	}
-	return res, nil
+	if q.MaxRecords > 0 && q.MaxBytes > 0 {
+		return res, nil, nil
+	}
+	return res, entries, nil // the caller may use only a part of the last block
 }
 
 func (q *Query) skips(last stream.Position, arrivedMs int64) bool {

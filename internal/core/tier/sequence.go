@@ -48,6 +48,7 @@ type sequenceKey struct {
 // downloading those chunks again.
 type visits struct {
 	read   []bool // by chunk
+	bytes  int64  // of the chunks that have been read
 	shards int
 }
 
@@ -56,13 +57,15 @@ type visits struct {
 func (v *visits) visit(s, own span, cached bool) (crowded bool) {
 	if s.from == own.from && v.read[s.from] && !cached { // another pass over the object begins
 		clear(v.read)
-		v.shards = 0
+		v.bytes, v.shards = 0, 0
 	}
 	if !slices.Contains(v.read[own.from:own.to], true) {
 		v.shards++
 	}
 	for i := s.from; i < s.to; i++ {
-		v.read[i] = true
+		if !v.read[i] {
+			v.read[i], v.bytes = true, v.bytes+int64(s.chunks[i].bytes)
+		}
 	}
 	return v.shards >= sweepShards && (slices.Contains(v.read[max(0, own.from-sweepChunks):own.from], true) ||
 		slices.Contains(v.read[own.to:min(own.to+sweepChunks, len(v.read))], true))
@@ -95,7 +98,7 @@ func (s *sequence) add(r *request) {
 }
 
 // advance records the outcome of a read that is part of s.
-func (c *Client) advance(s *sequence, ref Ref, q Query, res Result) {
+func (c *Client) advance(s *sequence, ref Ref, q Query, res Result, unfinished []*entry) {
 	var bytes int64
 	for _, b := range res.Blocks {
 		if b.Header().First >= q.From { // an earlier read has counted the block otherwise
@@ -104,6 +107,9 @@ func (c *Client) advance(s *sequence, ref Ref, q Query, res Result) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	for _, e := range unfinished {
+		e.wanted = true
+	}
 	if !s.key.sweep {
 		if s.object != ref && s.consumed > 0 { // most of what the reader of a quiet shard needs
 			bytes += int64(ref.IndexBytes)
