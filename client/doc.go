@@ -50,6 +50,7 @@
 //		for r := range b.Records() { ... }
 //	}
 //
+// [Follower.Borrow] and [Subscription.Borrow] reuse memory for readers that do not keep records.
 // [AsConsumer] reads as an enhanced fan-out consumer, [FromReplicas] spreads subscriptions across
 // replicas, and [OnExpired] reports records that expired unread.
 //

@@ -41,7 +41,7 @@ type member struct {
 	silent   int                      // reviews since its last message
 	rested   *time.Timer              // wakes it when its rate limit allows a read; may be nil
 	charged  bool                     // it has memory for a worker that waits
-	narrow   bool                     // it replays, and its stream has too few members for a sweep
+	unswept  bool                     // it replays, and no sweep would take it
 	nextPack stream.Position          // of its next block, if a sweep has found that out
 	passed   int                      // how many passes of a sweep have gone by without it
 
@@ -126,7 +126,7 @@ func (m *member) serve(share int) {
 		m.waits = false
 		m.discharge()
 	}
-	m.narrow = outcome == localread.Stored && c.streams[m.as.Stream] < leastSweep
+	m.unswept = false
 	switch outcome {
 	case localread.CaughtUp:
 		if keepAlive || !m.told || m.behind > 0 {
@@ -139,10 +139,9 @@ func (m *member) serve(share int) {
 			m.wake()
 		}
 	case localread.Stored:
-		if m.narrow {
+		if c.streams[m.as.Stream] < leastSweep || !c.sweepOf(m).add(m) {
+			m.unswept = true
 			c.bulk.add(m)
-		} else {
-			c.sweepOf(m).add(m)
 		}
 	case localread.MustWait:
 		c.prompt.add(m)

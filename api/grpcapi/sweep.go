@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/localread"
@@ -20,6 +21,9 @@ const (
 	// maxPassed is how many passes in a row may serve only the members that are furthest behind. Those can
 	// catch up meanwhile, and then share the packs with the others.
 	maxPassed = 4
+	// If a pass gives its members less than leastYield each, their reads cost more than the window saves. They
+	// then take turns with workers for unfitFor, and read their blocks one by one.
+	leastYield, unfitFor = 12 << 10, 10 * time.Second
 	// sweepFlush is how many bytes a sweep gathers for a message.
 	sweepFlush = 128 << 10
 )
@@ -37,6 +41,9 @@ type sweep struct {
 	mu      sync.Mutex
 	added   []*member
 	running bool
+	unfit   time.Time // until when the sweep takes no members
+
+	reads, bytes int // of the current pass
 }
 
 // sweepOf returns the sweep for a member's next record. Only the loop calls it.
@@ -48,12 +55,16 @@ func (c *sharedCall) sweepOf(m *member) *sweep {
 	return c.sweeps[key]
 }
 
-// add takes a member from the loop.
-func (s *sweep) add(m *member) {
-	m.handed.Store(true)
+// add takes a member from the loop, unless the sweep is unfit.
+func (s *sweep) add(m *member) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if time.Now().Before(s.unfit) {
+		return false
+	}
+	m.handed.Store(true)
 	s.added = append(s.added, m)
+	return true
 }
 
 // begin starts the goroutine if members wait for it.
@@ -74,7 +85,7 @@ func (s *sweep) begin() {
 func (s *sweep) idle() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.running && len(s.added) == 0
+	return !s.running && len(s.added) == 0 && !time.Now().Before(s.unfit)
 }
 
 func (s *sweep) run() error {
@@ -89,9 +100,22 @@ func (s *sweep) run() error {
 		if len(members) == 0 {
 			break
 		}
-		members = s.pass(&window, members)
+		s.reads, s.bytes = 0, 0
+		if members = s.pass(&window, members); s.reads >= leastSweep && (window.Unused() || s.bytes < s.reads*leastYield) {
+			s.giveUp(members)
+			members = nil
+		}
 	}
 	return nil
+}
+
+func (s *sweep) giveUp(members []*member) {
+	s.mu.Lock()
+	s.unfit = time.Now().Add(unfitFor)
+	s.mu.Unlock()
+	for _, m := range members {
+		m.handBack()
+	}
 }
 
 // place is where the member's next block is, as far as that is known.
@@ -152,12 +176,15 @@ func (s *sweep) read(ctx context.Context, w *localread.Window, m *member, share 
 	}
 	arena := &borrow.Arena{}
 	event, outcome := m.sub.Sweep(ctx, w, arena, int(min(m.credit.Left(), uint64(share))))
-	if outcome == localread.Stored {
+	if s.reads++; outcome == localread.Stored {
 		m.nextPack = w.Refused
 		arena.Release()
 		return true
 	}
 	m.passed = 0
+	for i := range event.Blocks {
+		s.bytes += event.Blocks[i].Block.ExpandedSize()
+	}
 	if outcome != localread.News || !m.sendLocal(event, arena) {
 		arena.Release()
 		s.call.bulk.add(m)

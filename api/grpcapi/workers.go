@@ -142,8 +142,8 @@ func (w *worker) step() error {
 		if ended {
 			return errShardEnded
 		}
-		// A narrow replay keeps its goroutine, whose stack has grown, unless another member needs the slot.
-		if err != nil || !m.narrow || m.waits || !m.hasCredit() || m.sub.Rest() > 0 || ctx.Err() != nil || !w.queue.roomy() {
+		// A replay keeps its goroutine, whose stack has grown, unless another member needs the slot.
+		if err != nil || !m.unswept || m.waits || !m.hasCredit() || m.sub.Rest() > 0 || ctx.Err() != nil || !w.queue.roomy() {
 			return err
 		}
 		m.call.out.flush()

@@ -24,6 +24,7 @@ type Window struct {
 
 	room     int
 	together bool
+	used     bool
 	readers  []stream.Position // in order
 	packs    map[stream.Position][]byte
 	memory   borrow.Arena
@@ -37,7 +38,7 @@ func (w *Window) Begin(room int, readers []stream.Position, together bool) {
 	if w.packs == nil {
 		w.packs = map[stream.Position][]byte{}
 	}
-	w.room, w.readers, w.together, w.Limit = room, readers, together, 0
+	w.room, w.readers, w.together, w.Limit, w.used = room, readers, together, 0, false
 }
 
 // Release gives back the window's memory.
@@ -45,6 +46,9 @@ func (w *Window) Release() {
 	w.memory.Release()
 	clear(w.packs)
 }
+
+// Unused reports whether the last pass has loaded no pack.
+func (w *Window) Unused() bool { return !w.used }
 
 // Start returns the position of the first reader.
 func (w *Window) Start() stream.Position { return w.readers[0] }
@@ -86,6 +90,6 @@ func (w *Window) Load(at stream.Position, bytes int, fill func([]byte) bool) []b
 	if !fill(pack) {
 		return nil
 	}
-	w.packs[at] = pack
+	w.packs[at], w.used = pack, true
 	return pack
 }
