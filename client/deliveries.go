@@ -151,15 +151,17 @@ func (c *Client) PutDelivery(ctx context.Context, name string, records [][]byte)
 	if err == nil && len(resp.GetResults()) != len(records) {
 		return nil, stream.Errorf(stream.CodeInternal, "invalid server response: sent %d records, got %d results", len(records), len(resp.GetResults()))
 	}
-	var results []PutResult
-	for _, r := range resp.GetResults() {
-		one := PutResult{Sequence: sequence(r.GetSequence())}
-		if r.GetError() != nil {
-			one.Err = wire.ToError(r.GetError())
-		}
-		results = append(results, one)
+	if err != nil {
+		return nil, err
 	}
-	return results, err
+	results := make([]PutResult, len(records))
+	for i, r := range resp.GetResults() {
+		results[i].Sequence = sequence(r.GetSequence())
+		if r.GetError() != nil {
+			results[i].Err = wire.ToError(r.GetError())
+		}
+	}
+	return results, nil
 }
 
 // FailedRecords selects the dead-lettered records that RetryDelivery redelivers.

@@ -94,6 +94,7 @@ type Engine struct {
 	cfg              Config
 	healthy, failing lane
 	measuring        *semaphore.Weighted // bounds the decoding of records that hold no memory yet
+	readAhead        *memory.Share       // see readahead.go
 
 	mu        sync.Mutex
 	pipelines map[uint64]*pipeline
@@ -122,6 +123,7 @@ func New(cfg Config) *Engine {
 	return &Engine{
 		cfg: cfg, healthy: share(memory.Delivery, cfg.Memory/4*3), failing: share(memory.FailingDelivery, cfg.Memory/4),
 		measuring: semaphore.NewWeighted(max(1, cfg.Memory/maxExpanded)),
+		readAhead: cfg.Plan.ShareOr(memory.DeliveryReadAhead, cfg.Memory/16),
 		pipelines: make(map[uint64]*pipeline), followed: make(chan struct{}),
 	}
 }

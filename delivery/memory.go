@@ -72,6 +72,10 @@ func (h *hold) add(bytes int64) bool {
 // wait waits for memory, and has batches that wait sent off for it, the largest first. Who
 // waits holds nothing, lest two wait for each other.
 func (h *hold) wait(ctx context.Context, bytes int64) error {
+	if h.taken > 0 { // from an earlier wait, for records that have since been read again
+		h.of.free.Release(h.taken)
+		h.took(-h.taken)
+	}
 	bytes = min(bytes, h.of.size)
 	if !h.of.free.TryAcquire(bytes) {
 		h.of.press(bytes)

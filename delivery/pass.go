@@ -3,7 +3,6 @@ package delivery
 import (
 	"context"
 	"errors"
-	"io"
 	"sync"
 	"time"
 
@@ -15,9 +14,15 @@ import (
 // pass reads a shard from its checkpoint on and delivers batch after batch, until
 // something fails. One batch is sent while the next is gathered.
 type pass struct {
-	w     *worker
-	lane  *lane
-	reads chan read
+	w    *worker
+	lane *lane
+
+	demands  chan stream.Position // for reads: where to read again, or 0 to continue
+	reads    chan read
+	demanded bool            // a read is in progress
+	rewindTo stream.Position // of the first record that was dropped; 0 for none
+	counted  stream.Position // the records before it count as read
+	loans    []loan          // in order of position
 
 	next    gathered // the batch that is being gathered
 	waiting []Record // that were read and are not in it yet
@@ -29,6 +34,7 @@ type pass struct {
 	backlog backlog
 
 	sending  chan error // of the batch that is being sent; nil: none
+	sent     *gathered  // that batch
 	ended    bool       // the shard has no more records
 	position stream.Position
 }
@@ -42,6 +48,8 @@ type gathered struct {
 	meter   meter // that measured the first record
 
 	deadline time.Time // when the buffer interval ends
+	closed   bool      // it takes no more records
+	inUse    bool      // its destination may still read records that it has failed to deliver
 }
 
 func (g *gathered) add(r *Record) {
@@ -57,20 +65,8 @@ func (g *gathered) bounds() (first, last stream.Position) {
 	return g.records[0].position(), g.records[len(g.records)-1].position()
 }
 
-// read is what a reader got at once.
-type read struct {
-	records  []Record
-	ended    bool
-	position stream.Position
-	behindMs int64 // 0 if the reader has caught up, or is no lagReporter
-	err      error
-}
-
-// goneError tells that the shard which is read is no more.
-type goneError struct{ error }
-
 func newPass(w *worker) *pass {
-	p := &pass{w: w, lane: w.lane(), reads: make(chan read), timer: time.NewTimer(time.Hour)}
+	p := &pass{w: w, lane: w.lane(), demands: make(chan stream.Position, 1), reads: make(chan read), timer: time.NewTimer(time.Hour)}
 	p.timer.Stop()
 	p.next.memory = p.lane.memory.hold()
 	if w.intent != nil {
@@ -91,8 +87,10 @@ func (p *pass) run(ctx context.Context) error {
 		reading.Wait()
 		p.timer.Stop()
 		p.next.memory.release()
+		p.uncharge(p.loans)
 	}()
-	reading.Go(supervise.Func(ctx, func() { p.read(ctx) }))
+	from := p.w.from
+	reading.Go(supervise.Func(ctx, func() { p.read(ctx, from) }))
 	for {
 		if err := p.gather(ctx); err != nil {
 			return err
@@ -120,20 +118,20 @@ func (p *pass) run(ctx context.Context) error {
 // await waits until there is something to do.
 func (p *pass) await(ctx context.Context) error {
 	reads := p.reads
-	if len(p.waiting) > 0 || p.ended {
-		reads = nil // enough has been read
+	if p.demand(); len(p.waiting) > 0 {
+		reads = nil // regather has returned records while a read was in progress
 	}
 	select {
 	case r := <-reads:
 		if r.err != nil {
 			return r.err
 		}
-		p.w.inVain = 0
-		p.w.p.read(r.records)
-		p.backlog.observe(&r)
-		p.waiting, p.ended, p.position = r.records, r.ended, r.position
+		p.accept(&r)
 	case err := <-p.sending:
-		p.sending = nil
+		if err == nil {
+			p.repay(p.sent)
+		}
+		p.sending, p.sent = nil, nil
 		return err
 	case <-p.timer.C:
 		if p.until != 0 {
@@ -163,14 +161,18 @@ func (p *pass) gather(ctx context.Context) error {
 	target := max(1, min(int64(float64(buffer)/g.last), limit))
 	for len(p.waiting) > 0 && !p.full(target) {
 		r := &p.waiting[0]
+		var fits bool
+		var err error
 		if p.until != 0 {
-			if err := p.resume(ctx, r); err != nil {
-				return err
-			}
-		} else if fits, err := p.admit(ctx, g, limit); err != nil {
+			fits, err = p.resume(ctx, r)
+		} else {
+			fits, err = p.admit(ctx, g, limit)
+		}
+		if err != nil {
 			return err
-		} else if !fits {
-			p.due = true
+		}
+		if !fits {
+			p.due = p.due || len(p.next.records) > 0
 			break
 		}
 		if len(p.next.records) == 0 && p.until == 0 {
@@ -186,14 +188,16 @@ func (p *pass) gather(ctx context.Context) error {
 		p.until = 0
 		return p.gather(ctx)
 	}
-	p.due = p.due || p.full(target) || p.ended && len(p.waiting) == 0
+	p.due = p.due || p.next.closed || p.full(target) || p.ended && len(p.waiting) == 0
 	p.endBacklog(wait)
+	p.forgetGathered()
+	p.keepWaiting()
 	p.note()
 	return nil
 }
 
 // admit makes room in the next batch for the first waiting record. It returns false if that
-// record must begin another batch. The first record of a batch always fits.
+// record must begin another batch, or has been dropped. The first record of a batch always fits.
 func (p *pass) admit(ctx context.Context, g growth, limit int64) (bool, error) {
 	if len(p.sizes) == 0 {
 		if err := p.measure(ctx, limit); err != nil {
@@ -210,13 +214,20 @@ func (p *pass) admit(ctx context.Context, g growth, limit int64) (bool, error) {
 		wanted := max(cost, p.worthWaitingFor(g, limit))
 		p.next.memory.backlog = wanted > smallBytes
 		for !p.next.memory.add(cost) {
-			if err := p.next.memory.wait(ctx, wanted); err != nil {
+			if kept, err := p.awaitMemory(ctx, wanted); !kept || err != nil {
 				return false, err
 			}
 		}
 	}
 	p.next.size, p.sizes = total, p.sizes[1:]
 	return true, nil
+}
+
+// awaitMemory waits for the memory of an empty batch, and reports whether the waiting records are still there.
+// If they are not, the batch keeps the memory while they are read again, and so they are not dropped twice.
+func (p *pass) awaitMemory(ctx context.Context, bytes int64) (kept bool, err error) {
+	kept = p.keepWaiting()
+	return kept, p.next.memory.wait(ctx, bytes)
 }
 
 // worthWaitingFor returns the memory for the measured records, up to a small batch. While shards queue
@@ -264,12 +275,14 @@ func (p *pass) regather() {
 
 // resume makes room for a record of a batch that was begun before. With the first comes the
 // memory for all, since none can go without the others; before that the records may have
-// expired, and others may be long in coming.
-func (p *pass) resume(ctx context.Context, r *Record) error {
+// expired, and others may be long in coming. It returns false if the record has been dropped.
+func (p *pass) resume(ctx context.Context, r *Record) (bool, error) {
 	if len(p.next.records) == 0 {
 		bytes := int64(p.w.intent.Bytes)
-		if err := p.next.memory.wait(ctx, bytes); err != nil {
-			return err
+		if p.next.memory.taken < min(bytes, p.next.memory.of.size) {
+			if kept, err := p.awaitMemory(ctx, bytes); !kept || err != nil {
+				return false, err
+			}
 		}
 		p.next.memory.used = bytes
 		p.timer.Reset(time.Minute + perBytes(bytes))
@@ -277,7 +290,7 @@ func (p *pass) resume(ctx context.Context, r *Record) error {
 			p.lost(ctx, r.position())
 		}
 	}
-	return nil
+	return true, nil
 }
 
 // lost tells that a batch that was begun before has lost its records up to a position. What
@@ -321,42 +334,6 @@ func (p *pass) send(ctx context.Context) {
 	p.due, p.until = false, 0
 	p.timer.Stop()
 	done := make(chan error, 1)
-	p.sending = done
+	p.sending, p.sent = done, &b
 	supervise.Go(ctx, func() { done <- supervise.Call(ctx, func() error { return p.w.deliver(ctx, &b) }) })
-}
-
-// read reads until ctx ends or the shard does.
-func (p *pass) read(ctx context.Context) {
-	s := p.w.p.stream.Load()
-	reader, err := p.w.p.engine.cfg.Source.Subscribe(ctx, s.From, p.w.lease.Shard, p.w.from)
-	if err != nil {
-		p.hand(ctx, read{err: err})
-		return
-	}
-	defer reader.Close()
-	for {
-		records, ended, err := reader.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			ended, err = true, nil
-		}
-		r := read{records: records, ended: ended, position: reader.Position(), err: err}
-		if lag, ok := reader.(lagReporter); ok {
-			r.behindMs = lag.MillisBehind()
-		}
-		if !p.hand(ctx, r) || ended || err != nil {
-			return
-		}
-	}
-}
-
-func (p *pass) hand(ctx context.Context, r read) bool {
-	if stream.CodeOf(r.err) == stream.CodeNotFound {
-		r.err = goneError{r.err}
-	}
-	select {
-	case p.reads <- r:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

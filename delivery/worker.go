@@ -151,8 +151,10 @@ func (w *worker) deliver(ctx context.Context, b *gathered) error {
 		if err := w.begin(ctx, b); err != nil {
 			return err
 		}
+		b.inUse = true
 		failed, err = w.send(ctx, b, w.intent)
 	}
+	b.inUse = b.inUse || len(failed) > 0
 	w.trace(first, last, begun, err)
 	if err != nil {
 		return err

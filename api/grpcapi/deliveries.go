@@ -13,7 +13,6 @@ import (
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/pack"
 	"github.com/runnel-io/runnel/delivery/setaside"
-	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
@@ -47,7 +46,7 @@ type DeliveriesConfig struct {
 	Configure func(d *definition.Definition, document []byte, update bool) error
 	// Describe tells of its destination in such words.
 	Describe func(*definition.Definition) string
-	// Observe hears of what was put into a delivery stream; it may be nil.
+	// Observe hears of what was put into a delivery stream; it may be nil. It must not keep the records.
 	Observe func(name string, records []broker.PutRecord, results []broker.PutResult)
 	// Status is that of a delivery stream on this node; false if it has no part in it.
 	Status func(name string) (delivery.Status, bool)
@@ -62,7 +61,7 @@ type DeliveriesConfig struct {
 // RegisterDeliveries serves delivery streams on s.
 func RegisterDeliveries(s grpc.ServiceRegistrar, d Deliveries, cfg DeliveriesConfig) {
 	service := &deliveryService{broker: d, cfg: cfg}
-	runnelv1.RegisterDeliveryServiceServer(s, service)
+	s.RegisterService(deliveryServiceDesc(), service)
 	runnelv1.RegisterDeliveryControlServiceServer(s, service)
 }
 
@@ -260,23 +259,6 @@ func (s *deliveryService) DescribeDelivery(ctx context.Context, req *runnelv1.De
 
 func (s *deliveryService) DeleteDelivery(ctx context.Context, req *runnelv1.DeleteDeliveryRequest) (*runnelv1.DeleteDeliveryResponse, error) {
 	return &runnelv1.DeleteDeliveryResponse{}, wire.Status(s.broker.DeleteDelivery(ctx, req.GetName()))
-}
-
-func (s *deliveryService) PutDelivery(ctx context.Context, req *runnelv1.PutDeliveryRequest) (*runnelv1.PutDeliveryResponse, error) {
-	records := make([]broker.PutRecord, len(req.GetRecords()))
-	bytes := 0
-	for i, data := range req.GetRecords() {
-		records[i].Data = data
-		bytes += len(data)
-	}
-	if err := checkBatch(len(records), bytes); err != nil {
-		return nil, wire.Status(err)
-	}
-	results, err := s.broker.PutDelivery(ctx, req.GetName(), records)
-	if s.cfg.Observe != nil && stream.CodeOf(err) != stream.CodeNotFound {
-		s.cfg.Observe(req.GetName(), records, results)
-	}
-	return &runnelv1.PutDeliveryResponse{Results: lists.Map(results, resultMessage)}, wire.Status(err)
 }
 
 func (s *deliveryService) RetryDelivery(ctx context.Context, req *runnelv1.RetryDeliveryRequest) (*runnelv1.RetryDeliveryResponse, error) {

@@ -31,6 +31,7 @@ const (
 	baseThree    = "Baseline, 3 nodes"
 	baseStrict   = "Baseline, 3 nodes, strict auth"
 	baseQuotas   = "Baseline, 3 nodes, quotas"
+	baseOne      = "Baseline, 1 node"
 	runnelOne    = "Runnel, 1 node"
 	runnelPolled = "Runnel, 1 node, polling"
 	bareLoop     = "bare loop, 3 files" // no contender: it follows Runnel and writes entries as large
@@ -209,6 +210,7 @@ func (o options) contenders() []contender {
 		{name: jetKeeping, system: jetSync, variant: variant{keeps: true}, more: []load{queue10, queue100}},
 		{name: runnelOne, system: one, loads: append(slices.Clone(replays), toFiles), more: []load{putRecords, rows}},
 		{name: runnelPolled, system: one, variant: variant{polls: true}, more: replays},
+		{name: baseOne, system: &runnel{program: o.baseline, nodes: 1}, baseline: true, loads: []load{toFiles}, more: []load{rows}},
 		{name: connect, system: &benthos{program: filepath.Join(dir, "benthos")}, loads: []load{toFiles}},
 		{name: kinesalites, system: emulator, more: []load{putRecords}},
 	}

@@ -4,21 +4,25 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/host/memory"
-	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// readBytes limits one read, after expansion, unless a single block is larger. A shard holds up to two
-// reads besides its batches.
+// readBytes limits one read, after expansion, unless a single block is larger.
 const readBytes = 256 << 10
+
+// leastBorrowed is the size from which a read borrows its memory. A batch keeps the buffers of all its reads,
+// and a pooled buffer for a smaller read could be many times too large.
+const leastBorrowed = 64 << 10
 
 // usualReservation covers a full read, its copy and the framing of its records.
 const usualReservation = 2*readBytes + readBytes/4
@@ -75,7 +79,7 @@ const (
 )
 
 // directReader implements delivery.Reader. It holds memory of the share only within Next, so a stalled
-// destination holds none, and it never waits for memory while it has some.
+// destination holds none, and it never waits for memory while it has some. The engine counts what Next returns.
 type directReader struct {
 	subscription
 	source      directReads
@@ -92,10 +96,16 @@ func (r *directReader) Position() stream.Position { return r.next }
 
 func (r *directReader) MillisBehind() int64 { return r.behindMs }
 
-// Next implements delivery.Reader. Like the client, it retries for as long as the shard is unavailable.
+// Next implements delivery.Reader.
 func (r *directReader) Next(ctx context.Context) (records []delivery.Record, ended bool, err error) {
+	return r.NextInto(ctx, nil)
+}
+
+// NextInto is Next with the records in memory of the arena; the engine calls it instead of Next. Like the
+// client, it retries for as long as the shard is unavailable.
+func (r *directReader) NextInto(ctx context.Context, arena *borrow.Arena) (records []delivery.Record, ended bool, err error) {
 	for failures := 0; ctx.Err() == nil; {
-		records, ended, err = r.read(ctx)
+		records, ended, err = r.read(ctx, arena)
 		switch {
 		case errors.Is(err, errNoRecords):
 			r.state, failures = caughtUp, 0
@@ -118,7 +128,7 @@ func (r *directReader) Next(ctx context.Context) (records []delivery.Record, end
 }
 
 // read reads and expands one event within the memory share.
-func (r *directReader) read(ctx context.Context) (records []delivery.Record, ended bool, err error) {
+func (r *directReader) read(ctx context.Context, arena *borrow.Arena) (records []delivery.Record, ended bool, err error) {
 	var reserved int64
 	var keep func() bool
 	if r.state == unread || r.state == backlogged {
@@ -152,7 +162,7 @@ func (r *directReader) read(ctx context.Context) (records []delivery.Record, end
 		}
 		defer share.Release(needed - reserved)
 	}
-	if records, err = recordsOf(&event); err != nil {
+	if records, err = recordsOf(&event, arena); err != nil {
 		if !r.brokerExpands {
 			err = errBadBlock
 		}
@@ -207,21 +217,28 @@ func memoryFor(event *stream.SubscriptionEvent) (total int64) {
 	return total
 }
 
-func recordsOf(event *stream.SubscriptionEvent) ([]delivery.Record, error) {
-	count := 0
+// recordsOf verifies an event's blocks, and returns their records in memory of the arena. They never alias a
+// stored block, which can be a small part of a log entry that a batch would keep alive for its whole buffer interval.
+func recordsOf(event *stream.SubscriptionEvent, arena *borrow.Arena) ([]delivery.Record, error) {
+	count, size := 0, 0
 	for i := range event.Blocks {
-		count += int(event.Blocks[i].Block.Header().Count)
+		b := &event.Blocks[i].Block
+		count, size = count+int(b.Header().Count), size+b.ExpandedSize()
 	}
-	records := make([]delivery.Record, 0, count)
+	if size < leastBorrowed {
+		arena = nil
+	}
+	records, free := make([]delivery.Record, 0, count), arena.Bytes(size)
 	for i := range event.Blocks {
 		read := &event.Blocks[i]
-		block, err := privateCopy(read.Block)
+		body, err := openInto(free, read.Block)
 		if err != nil {
 			return nil, err
 		}
-		arrivedMs := block.Header().ArrivedMs
+		free = free[read.Block.ExpandedSize():]
+		arrivedMs := read.Block.Header().ArrivedMs
 		sequence := stream.Sequence{CreatedSec: event.Shard.Start.CreatedSec, ArrivedSec: arrivedMs / 1000, Shard: event.Shard.ID.Index}
-		for position, r := range block.From(read.First) {
+		for position, r := range body.From(read.First) {
 			if position > read.Last {
 				break
 			}
@@ -229,14 +246,25 @@ func recordsOf(event *stream.SubscriptionEvent) ([]delivery.Record, error) {
 			records = append(records, delivery.Record{Data: r.Data, PartitionKey: r.PartitionKey, ArrivedMs: arrivedMs, Sequence: sequence})
 		}
 	}
+	if len(records) < count/2 { // a read that begins late in a block must not keep all of it alive
+		for i := range records {
+			r := &records[i]
+			r.Data, r.PartitionKey = bytes.Clone(r.Data), strings.Clone(r.PartitionKey)
+		}
+		arena.Release()
+	}
 	return records, nil
 }
 
-// privateCopy verifies a block and returns it expanded, in memory of its own. A stored block can be a small
-// part of a log entry, which a batch would otherwise keep alive for its whole buffer interval.
-func privateCopy(b stream.Block) (stream.Block, error) {
-	if b.Compressed() {
-		return b.Expand(frames.Expand)
+// openInto verifies a block and expands or copies it into dst, which has at least b.ExpandedSize() bytes.
+func openInto(dst []byte, b stream.Block) (borrow.Records, error) {
+	encoded := b.Encoded()
+	if !b.Compressed() {
+		encoded = append(dst[:0], encoded...)
 	}
-	return stream.ParseBlock(bytes.Clone(b.Encoded()))
+	b, err := stream.ParseCompressedBlock(encoded)
+	if err != nil {
+		return borrow.Records{}, err
+	}
+	return borrow.Open(dst[:borrow.BodySize(b)], b)
 }

@@ -218,6 +218,9 @@ type groupSend struct {
 	answers []stream.PutResult
 }
 
+// emptyKeyHash is computed once, because no record of a delivery stream has a partition key.
+var emptyKeyHash = stream.HashOf("")
+
 func (svc *Service) newPut(records []stream.PutRecord) *put {
 	p, ok := svc.puts.Get().(*put)
 	if !ok {
@@ -228,10 +231,13 @@ func (svc *Service) newPut(records []stream.PutRecord) *put {
 	p.keys = p.keys[:0]
 	p.todo = p.todo[:0]
 	for i := range records {
-		if k := records[i].ExplicitHashKey; k != nil {
-			p.keys = append(p.keys, *k)
-		} else {
-			p.keys = append(p.keys, stream.HashOf(records[i].PartitionKey))
+		switch r := &records[i]; {
+		case r.ExplicitHashKey != nil:
+			p.keys = append(p.keys, *r.ExplicitHashKey)
+		case r.PartitionKey == "":
+			p.keys = append(p.keys, emptyKeyHash)
+		default:
+			p.keys = append(p.keys, stream.HashOf(r.PartitionKey))
 		}
 		p.todo = append(p.todo, int32(i))
 	}

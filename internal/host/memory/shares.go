@@ -57,6 +57,7 @@ const (
 	SmallBatches
 	Delivery
 	FailingDelivery
+	DeliveryReadAhead
 
 	uses
 )
@@ -142,6 +143,7 @@ var rules = [uses]rule{
 	SmallBatches:          {name: "small_batches", min: 1, max: 4, holds: "The first 64 KiB of delivery batches, while `delivery` is full"},
 	Delivery:              {name: "delivery", kind: buffering, min: 4, max: 192, holds: "Batches of delivery streams: 3/4 of `--delivery-memory`"},
 	FailingDelivery:       {name: "failing_delivery", kind: buffering, min: 1, max: 64, holds: "Batches for slow or failing destinations: the other 1/4"},
+	DeliveryReadAhead:     {name: "delivery_read_ahead", kind: buffering, max: 16, holds: "Records that delivery streams have read, and that wait for room in a batch"},
 }
 
 // bound applies the rule's floor and ceiling.

@@ -13,7 +13,7 @@ import (
 // combination: what is on the wire is the same. Servers take it with
 // grpc.ForceServerCodecV2, clients with grpc.ForceCodecV2.
 //
-// What it decodes aliases memory that is never reused (but see PutBatch.Free),
+// What it decodes aliases memory that is never reused (but see PutBatch.Free and DeliveryPut.Free),
 // and blocks it encodes must never change, which they do not.
 //
 // It rejects a request whose repeated and map fields have too many elements, before it decodes them.
@@ -36,6 +36,10 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		return encodeRead(m, nil)
 	case *Read:
 		return encodeRead(m.Response, m.Sent)
+	case *runnelv1.PutDeliveryRequest:
+		return c.encodeDeliveryPut(m)
+	case *runnelv1.PutDeliveryResponse:
+		return c.encodeDeliveryResults(m)
 	}
 	return c.plain.Marshal(v)
 }
@@ -44,6 +48,8 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	switch m := v.(type) {
 	case decoder:
 		return m.decode(data)
+	case *runnelv1.PutDeliveryResponse:
+		return decodeDeliveryResults(data, m)
 	case *runnelv1.ReadRecordsResponse:
 		return decodeRead(data, m)
 	case *runnelv1.SubscribeResponse:
