@@ -41,11 +41,12 @@ type pass struct {
 
 // gathered are records with the memory that they take.
 type gathered struct {
-	records []Record
-	bytes   int64 // of data
-	memory  *hold
-	size    size  // zero for a batch that is resumed
-	meter   meter // that measured the first record
+	records  []Record
+	expected int   // records, judging by the batch before
+	bytes    int64 // of data
+	memory   *hold
+	size     size  // zero for a batch that is resumed
+	meter    meter // that measured the first record
 
 	deadline time.Time // when the buffer interval ends
 	closed   bool      // it takes no more records
@@ -54,10 +55,23 @@ type gathered struct {
 
 func (g *gathered) add(r *Record) {
 	if n := len(g.records); n == cap(g.records) { // append grows by a quarter, and would copy a large batch five times
-		g.records = append(make([]Record, 0, 2*n+1), g.records...)
+		g.records = append(make([]Record, 0, g.grownCapacity()), g.records...)
 	}
 	g.records = append(g.records, *r)
 	g.bytes += int64(len(r.Data))
+}
+
+// grownCapacity approaches the expected number of records in few steps. recordCost covers the unused part.
+func (g *gathered) grownCapacity() int {
+	const step = 4
+	n, capacity := len(g.records), g.expected
+	if capacity <= n {
+		return 2*n + 1
+	}
+	for capacity/step > n {
+		capacity /= step
+	}
+	return capacity
 }
 
 // bounds are the positions of the first record and the last.
@@ -330,7 +344,7 @@ func (p *pass) send(ctx context.Context) {
 	b.memory.leave()
 	p.w.oldestMs.Store(b.records[0].ArrivedMs)
 	p.lane = p.w.lane()
-	p.next = gathered{memory: p.lane.memory.hold()}
+	p.next = gathered{memory: p.lane.memory.hold(), expected: len(b.records) + len(b.records)/8}
 	p.due, p.until = false, 0
 	p.timer.Stop()
 	done := make(chan error, 1)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -59,16 +60,15 @@ type deliveryStream struct {
 }
 
 func (d *deliveryStream) Put(ctx context.Context, records []client.Record) error {
-	size := len(records)
-	for _, r := range records {
-		size += len(r.Data)
-	}
-	// One buffer for the call, as Benthos's client has.
-	text, all := make([]byte, 0, size), make([][]byte, len(records))
+	// The lines are joined into one buffer, as for Benthos. The empty last element ends the last line.
+	all := make([][]byte, len(records)+1)
 	for i, r := range records {
-		begin := len(text)
-		text = append(append(text, r.Data...), '\n')
-		all[i] = text[begin:]
+		all[i] = r.Data
+	}
+	text, all := bytes.Join(all, []byte("\n")), all[:len(records)]
+	for i := range all {
+		size := len(all[i]) + 1
+		all[i], text = text[:size], text[size:]
 	}
 	results, err := d.client.PutDelivery(ctx, d.name, all)
 	for i := range results {
