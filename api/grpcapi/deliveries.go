@@ -58,7 +58,7 @@ type DeliveriesConfig struct {
 	AssignBucket func(ctx context.Context, bucket, account string) error
 }
 
-// RegisterDeliveries serves delivery streams on s.
+// RegisterDeliveries serves delivery streams on s, which must have been made with Options.
 func RegisterDeliveries(s grpc.ServiceRegistrar, d Deliveries, cfg DeliveriesConfig) {
 	service := &deliveryService{broker: d, cfg: cfg}
 	s.RegisterService(deliveryServiceDesc(), service)

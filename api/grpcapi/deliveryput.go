@@ -13,7 +13,7 @@ import (
 )
 
 // deliveryServiceDesc returns the generated description of DeliveryService, except that PutDelivery
-// receives its records into a pooled buffer.
+// leaves its records in pooled buffers and encodes its own response.
 func deliveryServiceDesc() *grpc.ServiceDesc {
 	desc := runnelv1.DeliveryService_ServiceDesc
 	desc.Methods = slices.Clone(desc.Methods)
@@ -22,14 +22,14 @@ func deliveryServiceDesc() *grpc.ServiceDesc {
 	return &desc
 }
 
-// handlePutDelivery is a grpc.MethodHandler. Interceptors see the generated request and response.
+// handlePutDelivery is a grpc.MethodHandler. Interceptors see the generated request.
 func handlePutDelivery(service any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (resp any, err error) { //nolint:revive // gRPC fixes the order
 	var put wire.DeliveryPut
 	if err := decode(&put); err != nil {
 		return nil, err
 	}
 	handle := func(ctx context.Context, req any) (any, error) {
-		return service.(runnelv1.DeliveryServiceServer).PutDelivery(ctx, req.(*runnelv1.PutDeliveryRequest))
+		return service.(*deliveryService).put(ctx, req.(*runnelv1.PutDeliveryRequest))
 	}
 	if intercept == nil {
 		resp, err = handle(ctx, &put.PutDeliveryRequest)
@@ -38,14 +38,14 @@ func handlePutDelivery(service any, ctx context.Context, decode func(any) error,
 		resp, err = intercept(ctx, &put.PutDeliveryRequest, info, handle)
 	}
 	// After any error, the broker may still read the records.
-	failed := func(r *runnelv1.PutResult) bool { return r.GetError() != nil }
-	if m, ok := resp.(*runnelv1.PutDeliveryResponse); ok && err == nil && !slices.ContainsFunc(m.GetResults(), failed) {
+	failed := func(r wire.PutResult) bool { return r.Err != nil }
+	if answer, ok := resp.(*wire.DeliveryAnswer); ok && err == nil && !slices.ContainsFunc(answer.Results, failed) {
 		put.Free()
 	}
 	return resp, err
 }
 
-func (s *deliveryService) PutDelivery(ctx context.Context, req *runnelv1.PutDeliveryRequest) (*runnelv1.PutDeliveryResponse, error) {
+func (s *deliveryService) put(ctx context.Context, req *runnelv1.PutDeliveryRequest) (*wire.DeliveryAnswer, error) {
 	records := make([]broker.PutRecord, len(req.GetRecords()))
 	bytes := 0
 	for i, data := range req.GetRecords() {
@@ -59,21 +59,11 @@ func (s *deliveryService) PutDelivery(ctx context.Context, req *runnelv1.PutDeli
 	if s.cfg.Observe != nil && stream.CodeOf(err) != stream.CodeNotFound {
 		s.cfg.Observe(req.GetName(), records, results)
 	}
-	return &runnelv1.PutDeliveryResponse{Results: resultMessages(results)}, wire.Status(err)
-}
-
-// resultMessages is resultMessage for each result, with three allocations for all that are successful.
-func resultMessages(results []broker.PutResult) []*runnelv1.PutResult {
-	all := make([]*runnelv1.PutResult, len(results))
-	messages, sequences := make([]runnelv1.PutResult, len(results)), make([]runnelv1.Sequence, len(results))
+	answer := &wire.DeliveryAnswer{Results: make([]wire.PutResult, len(results))}
 	for i := range results {
-		if results[i].Err != nil {
-			all[i] = resultMessage(results[i])
-			continue
+		if answer.Results[i].Sequence = results[i].Sequence; results[i].Err != nil {
+			answer.Results[i].Err = asError(results[i].Err)
 		}
-		from, to := &results[i].Sequence, &sequences[i]
-		to.CreatedSec, to.Position, to.ArrivedSec, to.Shard = from.CreatedSec, uint64(from.Position), from.ArrivedSec, from.Shard
-		messages[i].Sequence, all[i] = to, &messages[i]
 	}
-	return all
+	return answer, wire.Status(err)
 }

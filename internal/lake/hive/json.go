@@ -213,7 +213,6 @@ func (t *Table) container(n *node, v raw) (any, error) {
 }
 
 func (t *Table) fields(n *node, v raw) (row []any, err error) {
-	defer clear(n.matcher.picks)
 	if err := n.matcher.match(v); err != nil {
 		return nil, err
 	}
@@ -227,7 +226,7 @@ func (t *Table) picked(n *node) (row []any, err error) {
 	for i := range row {
 		if p := &m.picks[i]; p.fit != noFit {
 			if err = m.check(p); err == nil {
-				row[i], err = t.value(n.fields[i], p.value)
+				row[i], err = t.field(n.fields[i], p)
 			}
 		}
 		if err == nil && row[i] == nil && n.Fields[i].Required {
@@ -238,6 +237,17 @@ func (t *Table) picked(n *node) (row []any, err error) {
 		}
 	}
 	return row, nil
+}
+
+// field converts the member that a field has picked.
+func (t *Table) field(n *node, p *pick) (any, error) {
+	if !p.matched {
+		return t.value(n, p.value)
+	}
+	if err := t.spend(1); err != nil { // as for any container
+		return nil, err
+	}
+	return t.picked(n)
 }
 
 // element converts the value at an index of a list or map.

@@ -14,6 +14,7 @@ type matcher struct {
 	reading *Reading
 	byKey   map[string][]candidate // by folded key; several fields can read one key
 	picks   []pick                 // by field, reused for every object
+	nested  []*matcher             // by field; nil unless it is a struct
 
 	// Objects tend to repeat their keys in the same order. expected holds, by field, the candidate that
 	// followed it last time, if that is the only one for its key. latest is the field that was offered last.
@@ -43,10 +44,12 @@ type pick struct {
 	key, value raw
 	fit        fit
 	rival      raw // another key that fits equally well and has another value
+	matched    bool // the field's own matcher has picked the members of value
 }
 
 func newMatcher(fields []Field, how *Reading, top bool) *matcher {
 	m := &matcher{reading: how, byKey: map[string][]candidate{}, picks: make([]pick, len(fields))}
+	m.nested = make([]*matcher, len(fields))
 	m.expected = make([]*candidate, max(1, len(fields)))
 	mappings := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(how.Keys)) {
@@ -132,18 +135,20 @@ func (m *matcher) fit(c candidate, key []byte) fit {
 	return wrongCase
 }
 
-// match fills m.picks from an object, or by position from an array. The caller clears them.
+// match fills m.picks from an object, or by position from an array.
 func (m *matcher) match(v raw) error {
+	if v.isObject() {
+		_, err := m.matchObject(v, 0)
+		return err
+	}
+	clear(m.picks)
 	i := 0
-	for key, value := range v.items() {
-		if key != nil {
-			m.offer(key, value)
-		} else if i < len(m.picks) {
-			m.picks[i] = pick{value: value, fit: exact}
-			i++
-		} else {
+	for _, value := range v.items() {
+		if i == len(m.picks) {
 			return fmt.Errorf("the list has more elements than the %d fields of the struct", len(m.picks))
 		}
+		m.picks[i] = pick{value: value, fit: exact}
+		i++
 	}
 	return nil
 }
@@ -153,23 +158,55 @@ func (m *matcher) cutAndMatch(data []byte) (v raw, rest []byte, err error) {
 	if !raw(data).isObject() {
 		return cut(data, 0)
 	}
-	clear(m.picks)
-	rest, err = walk(data, 0, func(key, value raw) bool {
-		m.offer(key, value)
-		return true
-	})
+	rest, err = m.matchObject(data, 0)
 	return data[:len(data)-len(rest)], rest, err
 }
 
-func (m *matcher) offer(key, value raw) {
+// matchObject is walk for an object, and fills m.picks. It fills those of nested structs in the same pass
+// wherever their keys are the expected ones, so that their text is not scanned twice.
+func (m *matcher) matchObject(b []byte, depth int) (rest []byte, err error) {
+	clear(m.picks)
+	if b = skipSpace(b[1:]); len(b) > 0 && b[0] == '}' {
+		return b[1:], nil
+	}
+	for {
+		if b, err = m.matchMember(skipSpace(b), depth+1); err != nil {
+			return nil, err
+		}
+		switch b = skipSpace(b); {
+		case len(b) > 0 && b[0] == '}':
+			return b[1:], nil
+		case len(b) == 0 || b[0] != ',':
+			return nil, unexpected(b, "a comma or }")
+		}
+		b = b[1:]
+	}
+}
+
+// matchMember offers the member that b starts with, whose value is at that depth.
+func (m *matcher) matchMember(b []byte, depth int) (rest []byte, err error) {
+	key, b, err := cutKey(b)
+	if err != nil {
+		return nil, err
+	}
+	var value raw
 	c := m.expected[m.latest]
 	if c == nil || string(key[1:len(key)-1]) != c.key || m.picks[c.field].fit != noFit {
-		m.lookUp(key, value)
-		return
+		if value, rest, err = cut(b, depth); err == nil {
+			m.lookUp(key, value)
+		}
+		return rest, err
 	}
-	p := &m.picks[c.field]
+	p, nested := &m.picks[c.field], m.nested[c.field]
+	if b = skipSpace(b); nested != nil && len(b) > 0 && raw(b).isObject() && depth < maxNesting {
+		rest, err = nested.matchObject(b, depth)
+		value, p.matched = b[:len(b)-len(rest)], true
+	} else {
+		value, rest, err = cut(b, depth)
+	}
 	p.key, p.value, p.fit = key, value, c.best
 	m.latest = c.field
+	return rest, err
 }
 
 // lookUp offers a member to every field that may read its key.

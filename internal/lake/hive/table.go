@@ -64,6 +64,7 @@ func (t *Table) prepare(of *Type, top bool) *node {
 		for i, f := range of.Fields {
 			n.fields = append(n.fields, t.prepare(f.Type, false))
 			n.leaves += n.fields[i].leaves
+			n.matcher.nested[i] = n.fields[i].matcher
 		}
 	case Map:
 		n.key, n.element = t.prepare(of.Key, false), t.prepare(of.Element, false)

@@ -38,8 +38,6 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		return encodeRead(m.Response, m.Sent)
 	case *runnelv1.PutDeliveryRequest:
 		return c.encodeDeliveryPut(m)
-	case *runnelv1.PutDeliveryResponse:
-		return c.encodeDeliveryResults(m)
 	}
 	return c.plain.Marshal(v)
 }

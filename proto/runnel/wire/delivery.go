@@ -13,7 +13,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// This file codes the messages of PutDelivery. It handles the usual ones, and leaves all others to the
+// This file codes the messages of PutDelivery. It decodes only the usual ones, and leaves all others to the
 // protobuf library: malformed or oversized messages, unknown fields, and responses in which a record has failed.
 
 // Field numbers of PutDeliveryRequest and PutDeliveryResponse in delivery.proto.
@@ -22,52 +22,48 @@ const (
 	deliveryResults               = 1
 )
 
-// DeliveryPut is a received PutDeliveryRequest whose records may alias a pooled buffer. Codecs other than
-// Codec decode it as the embedded message.
+// DeliveryPut is a received PutDeliveryRequest whose records may alias gRPC's pooled buffers.
 type DeliveryPut struct {
 	runnelv1.PutDeliveryRequest
 
-	buf mem.Buffer
+	buffers mem.BufferSlice
 }
 
-// Free removes the records and lets their buffer be used again. A caller that cannot be sure that the
-// records are no longer read must not call it; the garbage collector then frees the buffer.
+// Free removes the records and lets their buffers be used again. A caller that cannot be sure that the
+// records are no longer read must not call it; the garbage collector then frees the buffers.
 func (p *DeliveryPut) Free() {
-	if p.buf != nil {
-		p.buf.Free()
-	}
-	p.buf, p.Records = nil, nil
+	p.buffers.Free()
+	p.buffers, p.Records = nil, nil
 }
 
 func (p *DeliveryPut) decode(data mem.BufferSlice) error {
 	p.Reset()
-	p.buf = data.MaterializeToBuffer(bufpool.Pool{})
-	if p.parse(p.buf.ReadOnlyData()) {
-		return nil
+	if !p.parse(&scattered{buffers: data, left: data.Len()}) {
+		return decodeRequest(data, &p.PutDeliveryRequest)
 	}
-	p.Free()
-	return decodeRequest(data, &p.PutDeliveryRequest)
+	data.Ref()
+	p.buffers = slices.Clone(data)
+	return nil
 }
 
 // parse reports whether msg has only a name, followed by no more records than a put may have.
-func (p *DeliveryPut) parse(msg []byte) bool {
-	name, msg := cutBytes(msg, deliveryName)
-	var records [stream.MaxPutRecords][]byte
-	count := 0
-	for ; len(msg) > 0; count++ {
-		if count == len(records) || msg[0] != tagByte(deliveryRecords, protowire.BytesType) {
-			return false
-		}
-		data, n := protowire.ConsumeBytes(msg[1:])
-		if n < 0 {
-			return false
-		}
-		records[count], msg = slices.Clip(data), msg[1+n:]
-	}
-	if !utf8.Valid(name) {
+func (p *DeliveryPut) parse(msg *scattered) bool {
+	name, ok := msg.cutBytes(deliveryName)
+	if !ok || !utf8.Valid(name) {
 		return false
 	}
-	p.Name, p.Records = string(name), append([][]byte(nil), records[:count]...)
+	var records [][]byte
+	for msg.left > 0 {
+		data, ok := msg.cutBytes(deliveryRecords)
+		if !ok || len(records) == stream.MaxPutRecords {
+			return false
+		}
+		if records == nil { // records tend to have similar sizes
+			records = make([][]byte, 0, min(1+2*msg.left/sizeBytesField(len(data)), stream.MaxPutRecords))
+		}
+		records = append(records, data)
+	}
+	p.Name, p.Records = string(name), records
 	return true
 }
 
@@ -88,23 +84,19 @@ func (c codec) encodeDeliveryPut(m *runnelv1.PutDeliveryRequest) (mem.BufferSlic
 	return mem.BufferSlice{mem.NewBuffer(buf, bufpool.Pool{})}, nil
 }
 
-// encodeDeliveryResults does not send unknown fields of successful results, which a server never sets.
-func (c codec) encodeDeliveryResults(m *runnelv1.PutDeliveryResponse) (mem.BufferSlice, error) {
-	failed := func(r *runnelv1.PutResult) bool { return r.GetError() != nil || r.GetSequence() == nil }
-	if slices.ContainsFunc(m.GetResults(), failed) || len(m.ProtoReflect().GetUnknown()) > 0 {
-		return c.plain.Marshal(m)
-	}
-	buf := bufpool.Pool{}.Get(len(m.GetResults()) * (sequenceMax + 4))
+// DeliveryAnswer is a PutDeliveryResponse on its way out.
+type DeliveryAnswer struct{ Results []PutResult }
+
+func (a *DeliveryAnswer) encode() mem.BufferSlice {
+	buf := bufpool.Pool{}.Get(len(a.Results) * (sequenceMax + 4))
 	b := (*buf)[:0]
-	for _, r := range m.GetResults() {
-		s, at := r.GetSequence(), len(b)
-		b = appendResult(b, &PutResult{Sequence: stream.Sequence{
-			CreatedSec: s.GetCreatedSec(), Position: stream.Position(s.GetPosition()), ArrivedSec: s.GetArrivedSec(), Shard: s.GetShard(),
-		}})
+	for i := range a.Results {
+		at := len(b)
+		b = appendResult(b, &a.Results[i])
 		b[at] = tagByte(deliveryResults, protowire.BytesType) // a PutStreamResponse has its results in another field
 	}
 	*buf = b
-	return mem.BufferSlice{mem.NewBuffer(buf, bufpool.Pool{})}, nil
+	return mem.BufferSlice{mem.NewBuffer(buf, bufpool.Pool{})}
 }
 
 func decodeDeliveryResults(data mem.BufferSlice, m *runnelv1.PutDeliveryResponse) error {
