@@ -108,10 +108,12 @@ func (a *ahead) yieldGroup(g *aheadGroup) bool {
 }
 
 func (g *aheadGroup) convert(f *form) {
+	made := make([]rows, len(g.records))
 	for i, left := 0, aheadValues; i < len(g.records) && left > 0; i++ {
 		all, values, err := hive.RowsWithin(g.table, g.records[i].Data, left)
 		if left -= values; err == nil {
-			g.records[i].Row = &rows{form: f, all: all}
+			made[i] = rows{form: f, all: all}
+			g.records[i].Row = &made[i]
 		}
 	}
 }

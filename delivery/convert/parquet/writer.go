@@ -243,16 +243,19 @@ func (s *shredder) value(t *hive.Type, v any, at place, required bool) {
 }
 
 func (s *shredder) put(t *hive.Type, v any, at place) {
-	switch v := v.(type) {
-	case string:
-		s.bytes += 4 + len(v)
-	case *big.Int:
-		s.bytes += 4 + decimalBytes(t.Precision)
-	default:
-		s.bytes += 8
-	}
 	c := &s.columns[s.column]
-	c.values = append(c.values, leaf(t, v).Level(at.repetition, at.definition, s.column))
+	if text, ok := v.(string); ok {
+		s.bytes += 4 + len(text)
+		data := unsafe.Slice(unsafe.StringData(text), len(text)) // the library only reads it
+		c.values = append(c.values, parquet.ByteArrayValue(data).Level(at.repetition, at.definition, s.column))
+	} else {
+		if t.Kind == hive.Decimal {
+			s.bytes += 4 + decimalBytes(t.Precision)
+		} else {
+			s.bytes += 8
+		}
+		c.values = append(c.values, leaf(t, v).Level(at.repetition, at.definition, s.column))
+	}
 	c.present++
 	s.column++
 }
@@ -288,6 +291,7 @@ func (s *shredder) nothing(t *hive.Type, at place) {
 	}
 }
 
+// leaf converts a value that is not a string.
 func leaf(t *hive.Type, v any) parquet.Value {
 	switch t.Kind {
 	case hive.Boolean:
@@ -300,11 +304,8 @@ func leaf(t *hive.Type, v any) parquet.Value {
 		return parquet.FloatValue(float32(v.(float64)))
 	case hive.Double:
 		return parquet.DoubleValue(v.(float64))
-	case hive.Decimal:
-		return parquet.FixedLenByteArrayValue(twosComplement(v.(*big.Int), decimalBytes(t.Precision)))
 	}
-	text := v.(string)
-	return parquet.ByteArrayValue(unsafe.Slice(unsafe.StringData(text), len(text))) // the library only reads it
+	return parquet.FixedLenByteArrayValue(twosComplement(v.(*big.Int), decimalBytes(t.Precision)))
 }
 
 // twosComplement is a number in so many bytes, the highest first.

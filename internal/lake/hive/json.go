@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+	"unsafe"
 )
 
 var (
@@ -26,13 +27,13 @@ func (t *Table) value(n *node, v raw) (any, error) {
 	case Boolean:
 		return boolean(v)
 	case TinyInt:
-		return whole(v, 8)
+		return t.whole(v, 8)
 	case SmallInt:
-		return whole(v, 16)
+		return t.whole(v, 16)
 	case Int:
-		return whole(v, 32)
+		return t.whole(v, 32)
 	case BigInt:
-		return whole(v, 64)
+		return t.whole(v, 64)
 	case Float, Double:
 		f, err := strconv.ParseFloat(v.text(), 64)
 		if err != nil {
@@ -41,7 +42,7 @@ func (t *Table) value(n *node, v raw) (any, error) {
 		if n.Kind == Float && math.Abs(f) > math.MaxFloat32 && !math.IsInf(f, 0) {
 			return nil, errRange
 		}
-		return f, nil
+		return box(&t.floats, f), nil
 	case Decimal:
 		return decimal(n.Type, v)
 	case Date:
@@ -78,10 +79,10 @@ func boolean(v raw) (any, error) {
 	return nil, unlike(v, "true or false")
 }
 
-func whole(v raw, bits int) (any, error) {
+func (t *Table) whole(v raw, bits int) (any, error) {
 	n, err := strconv.ParseInt(v.text(), 10, bits)
 	if err == nil {
-		return n, nil
+		return box(&t.integers, n), nil
 	}
 	r, ok := rational(v.text()) // 1e3 and 2.0 are whole, too
 	if !ok || !r.IsInt() {
@@ -168,12 +169,16 @@ func (t *Table) text(of *Type, v raw) (any, error) {
 		}
 		text += strings.Repeat(" ", of.Length-length)
 	}
-	return text, nil
+	return box(&t.strings, text), nil
 }
 
-// stringOf copies b. Short strings share an allocation, which is small because any of them keeps it alive.
+// stringOf copies b, unless t.aliases is set. Short strings share an allocation, which is small because any
+// of them keeps it alive.
 func (t *Table) stringOf(b []byte) string {
 	const sharedBytes = 1 << 10
+	if t.aliases {
+		return unsafe.String(unsafe.SliceData(b), len(b))
+	}
 	if len(b) > sharedBytes/4 {
 		return string(b)
 	}
@@ -222,7 +227,7 @@ func (t *Table) fields(n *node, v raw) (row []any, err error) {
 // picked converts the members that the matcher of a struct has picked.
 func (t *Table) picked(n *node) (row []any, err error) {
 	m := n.matcher
-	row = make([]any, len(n.fields))
+	row = t.structs.take(len(n.fields))
 	for i := range row {
 		if p := &m.picks[i]; p.fit != noFit {
 			if err = m.check(p); err == nil {

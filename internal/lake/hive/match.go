@@ -43,7 +43,7 @@ const (
 type pick struct {
 	key, value raw
 	fit        fit
-	rival      raw // another key that fits equally well and has another value
+	rival      raw  // another key that fits equally well and has another value
 	matched    bool // the field's own matcher has picked the members of value
 }
 

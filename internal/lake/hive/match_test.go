@@ -162,3 +162,40 @@ func TestRowsDoNotDependOnEarlierRecords(t *testing.T) {
 		}
 	}
 }
+
+// A new table expects no keys, and so matches nested objects in a pass of their own.
+func TestNestedRowsDoNotDependOnEarlierRecords(t *testing.T) {
+	columns, err := Parse("struct<a:struct<a:struct<a:int,b:string>,b:array<struct<a:int>>>,b:struct<a:double,b:string>>")
+	if err != nil {
+		t.Fatal(err)
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(from ...string) string { return from[random.IntN(len(from))] }
+	var object func(depth int) string
+	object = func(depth int) string {
+		members := make([]string, random.IntN(4))
+		for i := range members {
+			value := pick(`1000`, `1000`, `null`, `null`, `"\u0032"`, `[]`, `[7]`, `{"a"}`)
+			if random.IntN(3) >= depth {
+				value = object(depth + 1)
+			}
+			members[i] = pick(`"a":`, `"a": `, `"b":`, `"b":`, `"A":`, `"c":`) + value
+		}
+		return "{" + strings.Join(members, ",") + "}"
+	}
+	for _, how := range []Reading{{}, {OpenX: true, LooseStringify: true}, {OpenX: true, CaseSensitive: true}} {
+		used, err := NewTable(columns, how)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range 5000 {
+			fresh, _ := NewTable(columns, how)
+			record := []byte(object(0))
+			got, values, gotErr := RowsWithin(used, record, maxValues)
+			want, wantErr := fresh.Rows(record)
+			if fmt.Sprint(got, values, gotErr) != fmt.Sprint(want, fresh.used, wantErr) {
+				t.Fatalf("%s with %+v is %v (%d values, %v), want %v (%d values, %v)", record, how, got, values, gotErr, want, fresh.used, wantErr)
+			}
+		}
+	}
+}

@@ -32,7 +32,13 @@ type Table struct {
 
 	limit, used int // values of the current record
 
-	texts *strings.Builder // see stringOf
+	texts   *strings.Builder // see stringOf
+	aliases bool             // strings of the current record alias its data
+
+	strings  slab[string]
+	integers slab[int64]
+	floats   slab[float64]
+	structs  slab[any]
 }
 
 // node is a type, prepared for reading.
@@ -100,11 +106,15 @@ var ErrSyntax = errors.New("the record is not valid JSON")
 
 // Rows converts each JSON object of a record to a row. A row has a value for every column, which
 // is nil if the object lacks it.
-func (t *Table) Rows(data []byte) (rows [][]any, err error) { return t.rows(data, maxValues) }
+func (t *Table) Rows(data []byte) (rows [][]any, err error) {
+	t.aliases = false
+	return t.rows(data, maxValues)
+}
 
 // RowsWithin is t.Rows with a lower limit on the values that the record may expand to. It also returns
-// how many it counted.
+// how many it counted. The strings of the rows alias data, which must not change while they are in use.
 func RowsWithin(t *Table, data []byte, limit int) (rows [][]any, values int, err error) {
+	t.aliases = true
 	rows, err = t.rows(data, min(limit, maxValues))
 	return rows, t.used, err
 }

@@ -80,11 +80,11 @@ func surelyMillis(text string) bool {
 func inRange(at time.Time) bool { return at.Year() >= 0 && at.Year() <= 9999 }
 
 func (t *Table) timestamp(v raw) (any, error) {
-	text := v.text()
+	text := t.stringOf(v.bytes())
 	if at, ok, err := t.written(text, Timestamp); err != nil {
 		return nil, err
 	} else if ok {
-		return at.UnixMicro(), nil
+		return box(&t.integers, at.UnixMicro()), nil
 	}
 	n, ok := parseEpoch(text)
 	if !ok {
