@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery"
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/lib/frames"
@@ -87,13 +88,44 @@ func TestRecordsAreVerifiedAndShareNoMemoryWithTheLog(t *testing.T) {
 		}
 		event := stream.SubscriptionEvent{Blocks: []stream.ReadBlock{{Block: block, First: 11, Last: 11}}}
 		event.Shard.ID.Index, event.Shard.Start.CreatedSec = 2, 4
-		got, err := recordsOf(&event)
+		got, err := recordsOf(&event, nil)
 		clear(stored[len(stored)-10:])
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v: %v", got, err)
 		}
-		if _, err := recordsOf(&event); stream.CodeOf(err) != stream.CodeCorrupt {
+		if _, err := recordsOf(&event, nil); stream.CodeOf(err) != stream.CodeCorrupt {
 			t.Errorf("a corrupted block gives %v", err)
+		}
+	}
+}
+
+func TestOnlyLargeReadsBorrowMemory(t *testing.T) {
+	for size, borrows := range map[int]bool{100: false, leastBorrowed: true} {
+		put := []stream.Record{{PartitionKey: "a", Data: bytes.Repeat([]byte("x"), size)}}
+		h := stream.BlockHeader{First: 10, Count: 1, Bytes: uint64(size) + 1}
+		body := frames.Append(nil, frames.Fast, stream.AppendBlockBody(nil, put))
+		var event stream.SubscriptionEvent
+		for _, stored := range [][]byte{stream.AppendBlock(nil, h, put), stream.AppendCompressedBlock(nil, h, body, stream.ShardID{}, nil)} {
+			block, err := stream.ParseCompressedBlock(stored)
+			if err != nil {
+				t.Fatal(err)
+			}
+			event.Blocks = append(event.Blocks, stream.ReadBlock{Block: block, First: 10, Last: 10})
+		}
+		var arena borrow.Arena
+		got, err := recordsOf(&event, &arena)
+		if err != nil || len(got) != 2 {
+			t.Fatalf("%d records: %v", len(got), err)
+		}
+		for _, stored := range event.Blocks {
+			clear(stored.Block.Encoded())
+		}
+		intact := func(r delivery.Record) bool { return r.PartitionKey == "a" && bytes.Equal(r.Data, put[0].Data) }
+		if !intact(got[0]) || !intact(got[1]) {
+			t.Errorf("records of %d bytes differ from those that were put", size)
+		}
+		if arena.Release(); intact(got[0]) == borrows || intact(got[1]) == borrows {
+			t.Errorf("records of %d bytes are borrowed: %t", size, !borrows)
 		}
 	}
 }
