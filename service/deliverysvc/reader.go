@@ -238,12 +238,11 @@ func recordsOf(event *stream.SubscriptionEvent, arena *borrow.Arena) ([]delivery
 		free = free[read.Block.ExpandedSize():]
 		arrivedMs := read.Block.Header().ArrivedMs
 		sequence := stream.Sequence{CreatedSec: event.Shard.Start.CreatedSec, ArrivedSec: arrivedMs / 1000, Shard: event.Shard.ID.Index}
-		for position, r := range body.From(read.First) {
-			if position > read.Last {
-				break
+		for c := body.Cursor(); c.Position < min(read.Last, read.Block.Last()); {
+			key, data := c.Next()
+			if sequence.Position = c.Position; c.Position >= read.First {
+				records = append(records, delivery.Record{Data: data, PartitionKey: key, ArrivedMs: arrivedMs, Sequence: sequence})
 			}
-			sequence.Position = position
-			records = append(records, delivery.Record{Data: r.Data, PartitionKey: r.PartitionKey, ArrivedMs: arrivedMs, Sequence: sequence})
 		}
 	}
 	if len(records) < count/2 { // a read that begins late in a block must not keep all of it alive
