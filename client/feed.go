@@ -25,8 +25,8 @@ const (
 	unsharedFor = time.Minute
 )
 
-// errUnshared means that the node does not implement SubscribeShards.
-var errUnshared = errors.New("the node cannot share a call among subscriptions")
+// errUnshared means that a subscription needs a Subscribe call of its own.
+var errUnshared = errors.New("the subscription cannot share a call")
 
 // feeds holds the feed of a lane.
 type feeds struct {
@@ -41,17 +41,51 @@ type feeds struct {
 // that queue. So a reader that stalls delays no other.
 type feed struct {
 	of      *feeds
+	asked   *askedKeys    // the call's context
+	opened  chan struct{} // closed once the call is open, or has failed
 	hangUp  context.CancelFunc
 	pending wake.Signal
 	pooled  atomic.Bool // a reader gives buffers back
 
 	subs     map[uint64]*sharedSource
+	joining  int   // subscriptions that wait for opened
+	err      error // why it has ended
 	lastID   uint64
 	commands []*runnelv1.ShardCommand // not sent yet
 }
 
-// subscribe starts a subscription on the lane's feed, until ctx ends. It returns nil if the node needs a call for each.
-func (l *lane) subscribe(ctx context.Context, start *runnelv1.SubscribeStart) *sharedSource {
+// subscribe starts a subscription on the lane's feed, until ctx ends. It returns errUnshared if the
+// subscription needs a call of its own.
+func (l *lane) subscribe(ctx context.Context, start *runnelv1.SubscribeStart) (*sharedSource, error) {
+	f := l.join()
+	if f == nil {
+		return nil, errUnshared
+	}
+	select {
+	case <-f.opened:
+	case <-ctx.Done():
+	}
+	f.of.mu.Lock()
+	defer f.of.mu.Unlock()
+	defer f.endIfUnused()
+	switch f.joining--; {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case f.asked.anyIn(ctx):
+		return nil, errUnshared
+	case f.err != nil:
+		return nil, f.err
+	}
+	f.lastID++
+	s := &sharedSource{feed: f, id: f.lastID, ctx: ctx, arrived: wake.New()}
+	f.subs[s.id] = s
+	f.command(&runnelv1.ShardCommand{Id: s.id, Command: &runnelv1.ShardCommand_Start{Start: start}})
+	context.AfterFunc(ctx, s.leave)
+	return s, nil
+}
+
+// join returns the lane's feed, which it opens if necessary, or nil if the node cannot have one.
+func (l *lane) join() *feed {
 	fs := &l.feeds
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -60,16 +94,20 @@ func (l *lane) subscribe(ctx context.Context, start *runnelv1.SubscribeStart) *s
 	}
 	if fs.current == nil {
 		open, hangUp := context.WithCancel(l.client.ctx)
-		fs.current = &feed{of: fs, hangUp: hangUp, pending: wake.New(), subs: map[uint64]*sharedSource{}}
-		go fs.current.run(open, runnelv1.NewSubscriptionServiceClient(l.conn))
+		fs.current = &feed{
+			of: fs, asked: &askedKeys{Context: open}, hangUp: hangUp, opened: make(chan struct{}), pending: wake.New(), subs: map[uint64]*sharedSource{},
+		}
+		go fs.current.run(runnelv1.NewSubscriptionServiceClient(l.conn))
 	}
-	f := fs.current
-	f.lastID++
-	s := &sharedSource{feed: f, id: f.lastID, ctx: ctx, arrived: wake.New()}
-	f.subs[s.id] = s
-	f.command(&runnelv1.ShardCommand{Id: s.id, Command: &runnelv1.ShardCommand_Start{Start: start}})
-	context.AfterFunc(ctx, s.leave)
-	return s
+	fs.current.joining++
+	return fs.current
+}
+
+// endIfUnused hangs up after the last subscription. The caller holds the mutex.
+func (f *feed) endIfUnused() {
+	if f.joining == 0 && len(f.subs) == 0 {
+		f.end(context.Canceled)
+	}
 }
 
 // command queues a command. The caller holds the mutex.
@@ -88,14 +126,17 @@ func (f *feed) end(why error) {
 		s.err = why
 		s.arrived.Notify()
 	}
-	f.subs, f.commands = nil, nil
+	f.subs, f.commands, f.err = nil, nil, why
 }
 
-func (f *feed) run(ctx context.Context, service runnelv1.SubscriptionServiceClient) {
-	call, err := service.SubscribeShards(ctx)
+func (f *feed) run(service runnelv1.SubscriptionServiceClient) {
+	call, err := service.SubscribeShards(f.asked)
 	if err == nil {
-		go f.send(ctx, call)
+		close(f.opened)
+		go f.send(f.asked, call)
 		err = f.receive(call)
+	} else {
+		defer close(f.opened)
 	}
 	f.of.mu.Lock()
 	defer f.of.mu.Unlock()
@@ -183,11 +224,9 @@ func (s *sharedSource) leave() {
 	if s.events, s.taken = nil, 0; f.subs[s.id] == nil {
 		return
 	}
-	if delete(f.subs, s.id); len(f.subs) == 0 {
-		f.end(nil)
-	} else {
-		f.command(&runnelv1.ShardCommand{Id: s.id, Command: &runnelv1.ShardCommand_Cancel{Cancel: true}})
-	}
+	delete(f.subs, s.id)
+	f.command(&runnelv1.ShardCommand{Id: s.id, Command: &runnelv1.ShardCommand_Cancel{Cancel: true}})
+	f.endIfUnused()
 }
 
 func (s *sharedSource) grant(bytes int) error {

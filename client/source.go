@@ -5,8 +5,6 @@ import (
 	"errors"
 	"io"
 
-	"google.golang.org/grpc/metadata"
-
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 )
@@ -35,15 +33,15 @@ func (m *message) forget() {
 }
 
 // open starts the subscription at a lane's node, and receives the first message. It shares a call with the
-// lane's other subscriptions, unless the node is too old for that or ctx has metadata to send.
+// lane's other subscriptions, unless the node is too old for that or the call depends on values in ctx.
 func (s *Subscription) open(ctx context.Context, l *lane, first *message) (source, error) {
 	start := s.startMessage()
-	if _, own := metadata.FromOutgoingContext(ctx); !own {
-		if shared := l.subscribe(ctx, start); shared != nil {
-			if err := s.receive(shared, first, slowAnswer); !errors.Is(err, errUnshared) {
-				return shared, err
-			}
-		}
+	shared, err := l.subscribe(ctx, start)
+	if err == nil {
+		err = s.receive(shared, first, slowAnswer)
+	}
+	if !errors.Is(err, errUnshared) {
+		return shared, err
 	}
 	call, err := runnelv1.NewRecordServiceClient(l.conn).Subscribe(ctx)
 	if err != nil {

@@ -46,8 +46,11 @@ type DeliveriesConfig struct {
 	Configure func(d *definition.Definition, document []byte, update bool) error
 	// Describe tells of its destination in such words.
 	Describe func(*definition.Definition) string
-	// Observe hears of what was put into a delivery stream; it may be nil. It must not keep the records.
+	// Observe hears of what was put into a delivery stream; it may be nil.
 	Observe func(name string, records []broker.PutRecord, results []broker.PutResult)
+	// ReuseRecords lets the server reuse the memory of records that were stored. Neither Observe nor the
+	// broker may keep them then.
+	ReuseRecords bool
 	// Status is that of a delivery stream on this node; false if it has no part in it.
 	Status func(name string) (delivery.Status, bool)
 	// Again delivers an object of records that were set aside; see delivery.Engine.DeliverAgain.
@@ -58,7 +61,7 @@ type DeliveriesConfig struct {
 	AssignBucket func(ctx context.Context, bucket, account string) error
 }
 
-// RegisterDeliveries serves delivery streams on s, which must have been made with Options.
+// RegisterDeliveries serves delivery streams on s.
 func RegisterDeliveries(s grpc.ServiceRegistrar, d Deliveries, cfg DeliveriesConfig) {
 	service := &deliveryService{broker: d, cfg: cfg}
 	s.RegisterService(deliveryServiceDesc(), service)

@@ -28,8 +28,9 @@ func handlePutDelivery(service any, ctx context.Context, decode func(any) error,
 	if err := decode(&put); err != nil {
 		return nil, err
 	}
+	s := service.(*deliveryService)
 	handle := func(ctx context.Context, req any) (any, error) {
-		return service.(*deliveryService).put(ctx, req.(*runnelv1.PutDeliveryRequest))
+		return s.put(ctx, req.(*runnelv1.PutDeliveryRequest))
 	}
 	if intercept == nil {
 		resp, err = handle(ctx, &put.PutDeliveryRequest)
@@ -39,7 +40,7 @@ func handlePutDelivery(service any, ctx context.Context, decode func(any) error,
 	}
 	// After any error, the broker may still read the records.
 	failed := func(r wire.PutResult) bool { return r.Err != nil }
-	if answer, ok := resp.(*wire.DeliveryAnswer); ok && err == nil && !slices.ContainsFunc(answer.Results, failed) {
+	if answer, ok := resp.(*wire.DeliveryAnswer); ok && err == nil && s.cfg.ReuseRecords && !slices.ContainsFunc(answer.Results, failed) {
 		put.Free()
 	}
 	return resp, err

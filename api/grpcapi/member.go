@@ -139,7 +139,7 @@ func (m *member) serve(share int) {
 			m.wake()
 		}
 	case localread.Stored:
-		if c.streams[m.as.Stream] < leastSweep || !c.sweepOf(m).add(m) {
+		if c.streams[m.as.Stream] < leastSweep || !c.sweepOf(m).add(m, c.streams[m.as.Stream]) {
 			m.unswept = true
 			c.bulk.add(m)
 		}

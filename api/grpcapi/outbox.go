@@ -78,7 +78,7 @@ func (o *outbox) push(id uint64, p wire.Push, blocks []broker.ReadBlock, of held
 	before := m.events.Len()
 	o.blocks = appendWireBlocks(o.blocks[:0], blocks)
 	p.Blocks = o.blocks
-	refers := m.events.AddPush(id, &p) || of.split
+	refers := m.events.AddPush(id, &p)
 	clear(o.blocks)
 	added := m.events.Len() - before
 	o.bytes, m.records = o.bytes+added, m.records || len(blocks) > 0
@@ -87,7 +87,8 @@ func (o *outbox) push(id uint64, p wire.Push, blocks []broker.ReadBlock, of held
 	} else if of.arena.Held() > 0 {
 		m.arenas = append(m.arenas, of.arena)
 	}
-	if of.loan == nil {
+	if of.loan == nil || of.loan.returned() {
+		of.loan.back() // a loan of no bytes is still listed
 		m.unlent += added
 	} else {
 		o.keep(m, of.loan)
@@ -148,8 +149,10 @@ func (o *outbox) take() (_ *outgoing, finished bool) {
 	o.messages, o.bytes = o.messages[1:], o.bytes-m.events.Len()
 	o.loans.forget()
 	// These blocks were in memory already, so they are sent even if the share is full.
-	if l := o.memory.ask(m.unlent, o.end); l != nil {
-		o.keep(m, l)
+	if m.unlent > 0 {
+		if l := o.memory.ask(m.unlent, o.end); l != nil {
+			o.keep(m, l)
+		}
 	}
 	if o.taken != nil {
 		close(o.taken)

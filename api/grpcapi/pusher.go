@@ -65,7 +65,6 @@ type pushSink interface {
 type held struct {
 	loan  *loan
 	arena *borrow.Arena
-	split bool // earlier messages may refer to the arena too
 }
 
 // release must not be called while a message may still refer to the blocks.
@@ -307,10 +306,10 @@ func (p *pusher[S]) sendAll(m *pushed) error {
 		return err
 	}
 	for len(blocks) > 0 {
-		n, bytes := flow.Fitting(blocks, p.credit.Left(), 2*pushBytes)
+		n, bytes := flow.Fitting(blocks, p.credit.Left(), 3*pushBytes) // the largest read, with the overhead of its records
 		if n == 0 {
 			m.Ended = false
-			m.loan.back() // not the arena: an earlier message may refer to it
+			m.release()
 			return p.starve(blocks[0].Block.ExpandedSize())
 		}
 		p.credit.Use(bytes)
@@ -320,7 +319,9 @@ func (p *pusher[S]) sendAll(m *pushed) error {
 			behind = max(1, behind)
 		}
 		if n < len(blocks) {
-			h, m.split = held{}, true // the last message has the memory
+			// The last message has the loan. gRPC may drop that message and still send this one, so the arena
+			// is left to the garbage collector.
+			h, m.arena = held{}, nil
 		} else {
 			p.at = max(p.at, m.Next)
 		}

@@ -169,11 +169,13 @@ func (l *loan) returned() bool {
 	return l.bytes == 0
 }
 
-// passTo names another call to end if others wait too long for the loan.
+// passTo names another call to end if others wait too long for the loan, from now on.
 func (l *loan) passTo(end context.CancelCauseFunc) {
 	l.m.mu.Lock()
 	defer l.m.mu.Unlock()
-	l.end = end
+	if l.end, l.since = end, time.Now(); l.place != nil {
+		l.m.loans.MoveToBack(l.place)
+	}
 }
 
 // loans are the loans of one owner that may not have been given back yet.

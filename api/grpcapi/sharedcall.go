@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,7 +39,7 @@ const (
 	memberBytes = 2 << 10
 	// maxCommands and maxStartBytes limit a request.
 	maxCommands, maxStartBytes = 500, 2 << 10
-	// reviewEvery is how often the loop checks what no shard reports: rights, leadership and idle time.
+	// reviewEvery is how often the loop checks what no shard reports: leadership, claims and idle time.
 	reviewEvery = 500 * time.Millisecond
 )
 
@@ -47,9 +49,10 @@ var errCanceled = errors.New("the client has canceled the subscription")
 type subscriptionService struct {
 	runnelv1.UnimplementedSubscriptionServiceServer
 
-	records *recordService[*broker.Subscription]
-	members *memory.Share
-	sweeps  atomic.Int64 // how many are running
+	records     *recordService[*broker.Subscription]
+	members     *memory.Share
+	sweeps      atomic.Int64 // how many are running
+	windowBytes atomic.Int64 // that they hold
 }
 
 // sharedCall is one SubscribeShards call.
@@ -100,6 +103,9 @@ func (s *subscriptionService) SubscribeShards(gs runnelv1.SubscriptionService_Su
 		}
 		end(io.EOF)
 	}()
+	if ctx.Value(sessionKey{}) != nil {
+		go watch(ctx, c.checkRights, end)
+	}
 	defer c.close()
 	c.loop()
 	if err := context.Cause(ctx); !errors.Is(err, io.EOF) {
@@ -240,17 +246,17 @@ func (c *sharedCall) loop() {
 	}
 }
 
-// review ends the members whose rights have lapsed, and wakes those that can no longer rely on their
-// listeners or must tell the client that they are idle.
-func (c *sharedCall) review() {
+func (c *sharedCall) all() []*member {
 	c.mu.Lock()
-	all := make([]*member, 0, len(c.members))
-	for _, m := range c.members {
-		all = append(all, m)
-	}
-	c.mu.Unlock()
+	defer c.mu.Unlock()
+	return slices.AppendSeq(make([]*member, 0, len(c.members)), maps.Values(c.members))
+}
+
+// checkRights ends the members whose rights have lapsed. It is not the loop's job, because the client
+// could delay that.
+func (c *sharedCall) checkRights() error {
 	verdicts := map[broker.Resource]error{}
-	for _, m := range all {
+	for _, m := range c.all() {
 		if !m.begun.Load() { // its start checks the rights
 			continue
 		}
@@ -261,7 +267,15 @@ func (c *sharedCall) review() {
 		}
 		if denied != nil {
 			m.fail(denied)
-		} else if !m.handed.Load() && m.hasCredit() {
+		}
+	}
+	return nil
+}
+
+// review wakes the members that can no longer rely on their listeners, or must tell the client that they are idle.
+func (c *sharedCall) review() {
+	for _, m := range c.all() {
+		if !m.handed.Load() && m.sub != nil && m.hasCredit() {
 			if m.silent++; m.silent >= c.idleReviews || !m.sub.Listening() {
 				m.wake()
 			}
@@ -292,11 +306,24 @@ func (c *sharedCall) remove(m *member, why error) {
 	}
 }
 
-// close waits for the holders of members, and releases everything.
+// close releases everything. It does not keep the client waiting for a worker whose read hangs.
 func (c *sharedCall) close() {
 	c.end(nil)
 	c.prompt.close()
 	c.bulk.close()
+	released := make(chan struct{})
+	go func() {
+		defer close(released)
+		c.release()
+	}()
+	select {
+	case <-released:
+	case <-time.After(reviewEvery):
+	}
+}
+
+// release waits for the holders of members, and releases all memory.
+func (c *sharedCall) release() {
 	c.busy.Wait()
 	c.mu.Lock()
 	members := c.members

@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/localread"
 	"github.com/runnel-io/runnel/internal/host/supervise"
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -21,9 +22,11 @@ const (
 	// maxPassed is how many passes in a row may serve only the members that are furthest behind. Those can
 	// catch up meanwhile, and then share the packs with the others.
 	maxPassed = 4
-	// If a pass gives its members less than leastYield each, their reads cost more than the window saves. They
-	// then take turns with workers for unfitFor, and read their blocks one by one.
-	leastYield, unfitFor = 12 << 10, 10 * time.Second
+	// A member's read costs about as much as leastSaved reads of a file. If the window saves less for two rounds
+	// of all members, they take turns with workers for unfitFor, and read their blocks one by one.
+	leastSaved, unfitFor = 12, 10 * time.Second
+	// windowPatience is how long a pass waits for memory before it hands its members to workers.
+	windowPatience = 200 * time.Millisecond
 	// sweepFlush is how many bytes a sweep gathers for a message.
 	sweepFlush = 128 << 10
 )
@@ -36,34 +39,36 @@ type sweepKey struct {
 // sweep replays the members of one stream and group on one goroutine, in passes. A pass loads a window of
 // packs once, and reads each member's blocks from it; see package localread.
 type sweep struct {
-	call *sharedCall
+	call  *sharedCall
+	group uint32
 
 	mu      sync.Mutex
 	added   []*member
 	running bool
+	members int       // of the stream, in the sweep or not
 	unfit   time.Time // until when the sweep takes no members
 
-	reads, bytes int // of the current pass
+	reads int // of the current pass
 }
 
 // sweepOf returns the sweep for a member's next record. Only the loop calls it.
 func (c *sharedCall) sweepOf(m *member) *sweep {
 	key := sweepKey{m.as.Stream, m.sub.Group()}
 	if c.sweeps[key] == nil {
-		c.sweeps[key] = &sweep{call: c}
+		c.sweeps[key] = &sweep{call: c, group: key.group}
 	}
 	return c.sweeps[key]
 }
 
 // add takes a member from the loop, unless the sweep is unfit.
-func (s *sweep) add(m *member) bool {
+func (s *sweep) add(m *member, members int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Now().Before(s.unfit) {
 		return false
 	}
 	m.handed.Store(true)
-	s.added = append(s.added, m)
+	s.added, s.members = append(s.added, m), members
 	return true
 }
 
@@ -91,17 +96,24 @@ func (s *sweep) idle() bool {
 func (s *sweep) run() error {
 	s.call.service.sweeps.Add(1)
 	defer s.call.service.sweeps.Add(-1)
-	var window localread.Window
+	window := localread.Window{Group: s.group}
+	wasted := 0 // reads in a row of passes that saved too little
 	for members := []*member(nil); s.call.ctx.Err() == nil; {
 		s.mu.Lock()
 		members, s.added = append(members, s.added...), nil
 		s.running = len(members) > 0
+		all := s.members
 		s.mu.Unlock()
 		if len(members) == 0 {
 			break
 		}
-		s.reads, s.bytes = 0, 0
-		if members = s.pass(&window, members); s.reads >= leastSweep && (window.Unused() || s.bytes < s.reads*leastYield) {
+		s.reads = 0
+		if members = s.pass(&window, members); s.reads < leastSweep {
+			continue
+		}
+		if window.Saved >= s.reads*leastSaved {
+			wasted = 0
+		} else if wasted += s.reads; wasted >= 2*all {
 			s.giveUp(members)
 			members = nil
 		}
@@ -134,6 +146,15 @@ func (s *sweep) pass(w *localread.Window, members []*member) (staying []*member)
 	ctx, end := context.WithCancelCause(c.ctx)
 	defer end(nil)
 	l, room := s.reserve(end)
+	// Another sweep may hold more than its part until the end of its pass.
+	for began := time.Now(); l == nil && time.Since(began) < windowPatience && retry.Sleep(ctx, windowPatience/20); {
+		l, room = s.reserve(end)
+	}
+	if l == nil {
+		s.giveUp(members)
+		return nil
+	}
+	defer s.call.service.windowBytes.Add(-int64(room))
 	defer l.back()
 	w.Begin(room, places, len(members) >= leastSweep)
 	defer w.Release()
@@ -146,8 +167,6 @@ func (s *sweep) pass(w *localread.Window, members []*member) (staying []*member)
 				m.passed++
 			}
 			staying = append(staying, m)
-		} else if l == nil {
-			c.bulk.add(m)
 		} else if s.read(ctx, w, m, share) {
 			staying = append(staying, m)
 		}
@@ -156,21 +175,24 @@ func (s *sweep) pass(w *localread.Window, members []*member) (staying []*member)
 }
 
 // reserve returns the memory for a window, or nil if there is too little. Sweeps together take at most
-// half of the share, and never wait for it.
+// half of the share.
 func (s *sweep) reserve(end context.CancelCauseFunc) (_ *loan, room int) {
 	pushes := s.call.service.records.pushes
-	fair := int(pushes.free.Capacity() / 2 / s.call.service.sweeps.Load())
-	for room = min(mostWindow, fair); room >= leastWindow; room /= 2 {
-		if l := pushes.ask(room, end); l != nil {
-			return l, room
+	half, held := pushes.free.Capacity()/2, &s.call.service.windowBytes
+	for room = int(min(mostWindow, half/s.call.service.sweeps.Load())); room >= leastWindow; room /= 2 {
+		if held.Add(int64(room)) <= half {
+			if l := pushes.ask(room, end); l != nil {
+				return l, room
+			}
 		}
+		held.Add(-int64(room))
 	}
 	return nil, 0
 }
 
 // read reads for one member, and reports whether it stays in the sweep. Otherwise it has been handed on.
 func (s *sweep) read(ctx context.Context, w *localread.Window, m *member, share int) (stays bool) {
-	if m.failure() != nil || !m.hasCredit() || m.sub.Rest() > 0 {
+	if m.failure() != nil || !m.hasCredit() || m.sub.Rest() > 0 || m.sub.Group() != s.group {
 		m.handBack()
 		return false
 	}
@@ -182,9 +204,6 @@ func (s *sweep) read(ctx context.Context, w *localread.Window, m *member, share 
 		return true
 	}
 	m.passed = 0
-	for i := range event.Blocks {
-		s.bytes += event.Blocks[i].Block.ExpandedSize()
-	}
 	if outcome != localread.News || !m.sendLocal(event, arena) {
 		arena.Release()
 		s.call.bulk.add(m)

@@ -34,6 +34,10 @@ func (q *workQueue) add(m *member) {
 	m.handed.Store(true)
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if m.charged && !q.closed { // it needs no slot
+		q.call.busy.Go((&worker{queue: q, member: m, detached: true}).run)
+		return
+	}
 	q.waiting = append(q.waiting, m)
 	q.dispatch()
 }
@@ -75,15 +79,18 @@ type worker struct {
 	member *member
 
 	mu       sync.Mutex
-	detached bool // it has left its slot
+	detached bool        // it has left its slot
+	overdue  *time.Timer // calls detach
 }
 
 func (w *worker) run() {
 	m := w.member
-	overdue := time.AfterFunc(w.queue.patience, func() { w.detach() })
-	m.check(supervise.Call(m.call.ctx, w.step))
-	overdue.Stop()
 	w.mu.Lock()
+	w.overdue = time.AfterFunc(w.queue.patience, func() { w.detach() })
+	w.mu.Unlock()
+	m.check(supervise.Call(m.call.ctx, w.step))
+	w.mu.Lock()
+	w.overdue.Stop()
 	if !w.detached {
 		w.detached = true
 		w.queue.free()
@@ -100,6 +107,9 @@ func (w *worker) detach() bool {
 	if m := w.member; !w.detached && (m.charged || m.call.service.members.TryAcquire(workerBytes)) {
 		m.charged, w.detached = true, true
 		w.queue.free()
+	}
+	if !w.detached {
+		w.overdue.Reset(reviewEvery)
 	}
 	return w.detached
 }
@@ -127,7 +137,7 @@ func (w *worker) step() error {
 	if m.sub == nil {
 		return m.open(ctx)
 	}
-	if m.waits && !w.detach() {
+	if m.waits && !w.detach() && m.sub.ReadPeer(ctx) != "" {
 		return errNoRoom
 	}
 	pushes.join()

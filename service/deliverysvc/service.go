@@ -116,7 +116,8 @@ func (s *Service) Register(r *service.Registry) error {
 	}
 	r.AWS(firehose.Service(s.broker, firehose.Config{Home: home, Fits: s.Admit, MayUse: s.authorizeUse, Prepare: s.Prepare, Delegate: s.delegate, Observe: count}))
 	grpcapi.RegisterDeliveries(r.GRPC(grpcapi.BuiltinRules(home)), preparingBroker{exemptConsole(s.broker), s}, grpcapi.DeliveriesConfig{
-		Home: home, Fits: s.Admit, Configure: firehose.Configure, Describe: firehose.Describe, Status: s.Status, Again: s.retry,
+		ReuseRecords: true,
+		Home:         home, Fits: s.Admit, Configure: firehose.Configure, Describe: firehose.Describe, Status: s.Status, Again: s.retry,
 		MayUse: s.authorizeUse, Pauses: pauses{s}, AssignBucket: s.assignBucket,
 		Observe: func(name string, records []broker.PutRecord, results []broker.PutResult) {
 			count(firehose.UsageOf("PutDelivery", name, records, results))

@@ -148,6 +148,18 @@ var _ = func(ctx context.Context, c *client.Client) error {
 	}
 }
 
+var _ = func(ctx context.Context, f *client.Follower, counts map[string]int) error {
+	for {
+		batch, err := f.Borrow(ctx)
+		if err != nil {
+			return err
+		}
+		for r := range batch.All() {
+			counts[strings.Clone(r.PartitionKey)] += len(r.Data)
+		}
+	}
+}
+
 func TestPutSurvivesThrottling(t *testing.T) {
 	node := clienttest.Start(t)
 	node.Create("orders", 2)

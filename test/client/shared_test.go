@@ -48,8 +48,14 @@ func TestSubscriptionsShareOneCall(t *testing.T) {
 		c := testcluster.Start(t, broker.Config{}).Client(t, calls.option())
 		testcluster.Create(t, c, "s", 20)
 		testcluster.Create(t, c, "other", 1)
+		// The call ends with its last subscription, which could happen between parents and children.
+		testcluster.Create(t, c, "idle", 1)
+		idle, err := c.Subscribe(t.Context(), "idle", stream.ShardName(0), client.Latest())
+		must(t, err)
+		defer idle.Close()
 		fill(t, c, "a", 200)
-		f, err := c.Follow(t.Context(), "s", client.Horizon())
+		type unusedKey struct{}
+		f, err := c.Follow(context.WithValue(t.Context(), unusedKey{}, 1), "s", client.Horizon())
 		must(t, err)
 		defer f.Close()
 		next(t, f, 200)
@@ -77,7 +83,8 @@ func TestSubscriptionsShareOneCall(t *testing.T) {
 func TestSubscriptionsFallBackToCallsOfTheirOwn(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		n := testcluster.Start(t, broker.Config{})
-		var toOld, withMetadata asked
+		type tokenKey struct{}
+		var toOld, withMetadata, withToken asked
 		old := n.Client(t, toOld.option(), interceptStreams(func(method string, open func() (grpc.ClientStream, error)) (grpc.ClientStream, error) {
 			if method == subscribeMethod {
 				return nil, status.Error(codes.Unimplemented, "unknown service")
@@ -88,6 +95,16 @@ func TestSubscriptionsFallBackToCallsOfTheirOwn(t *testing.T) {
 		fill(t, old, "a", 40)
 		for calls, follow := range map[*asked]func() (*client.Follower, error){
 			&toOld: func() (*client.Follower, error) { return old.Follow(t.Context(), "s", client.Horizon()) },
+			&withToken: func() (*client.Follower, error) {
+				c := n.Client(t, withToken.option(), client.WithDialOptions(grpc.WithChainStreamInterceptor(
+					func(ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+						if ctx.Value(tokenKey{}) == nil {
+							return nil, status.Error(codes.PermissionDenied, "no token")
+						}
+						return open(ctx, d, cc, method, opts...)
+					})))
+				return c.Follow(context.WithValue(t.Context(), tokenKey{}, "secret"), "s", client.Horizon())
+			},
 			&withMetadata: func() (*client.Follower, error) {
 				return n.Client(t, withMetadata.option()).Follow(metadata.AppendToOutgoingContext(t.Context(), "tenant", "a"), "s", client.Horizon())
 			},
@@ -96,9 +113,12 @@ func TestSubscriptionsFallBackToCallsOfTheirOwn(t *testing.T) {
 			must(t, err)
 			next(t, f, 40)
 			f.Close()
-			if shared, own := len(calls.last(subscribeMethod, 100)), len(calls.last(ownSubscribeMethod, 100)); shared > 1 || own != 4 {
-				t.Errorf("the client has made %d shared calls and %d others", shared, own)
+			if own := len(calls.last(ownSubscribeMethod, 100)); own != 4 {
+				t.Errorf("the client has made %d calls for 4 shards", own)
 			}
+		}
+		if tries := len(toOld.last(subscribeMethod, 100)); tries != 1 {
+			t.Errorf("the client has asked the old node %d times for a shared call", tries)
 		}
 	})
 }

@@ -337,6 +337,9 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 	}
 	view := svc.views.Of(g, &st)
 	reading := ctx
+	if w := req.memory.Window; w != nil && w.Group != g.ID { // positions name its packs, and are unique only within a group
+		return Part{}, shardlog.Moving(st.ID)
+	}
 	if st.Mirror == nil { // a view remembers parts of copied records
 		reading = replay.WithMemory(ctx, req.memory)
 	}

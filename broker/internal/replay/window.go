@@ -17,6 +17,8 @@ const (
 	windowBlock = 8 << 10
 	// A pack is loaded whole if the readers of a sweep want at least this fraction of it, as a divisor.
 	wantedPart = 8
+	// dictionaryReads is what reading a dictionary costs, in reads of a small block.
+	dictionaryReads = 3
 	// leastPack is what a small pack counts for in a window, which bounds the search for its end.
 	leastPack = 4 << 10
 )
@@ -66,12 +68,16 @@ func (r *Reader) appendFromWindow(ctx context.Context, blocks []stream.Block, al
 		block, err := at.parse(encoded)
 		if err == nil && packdict.Dependent(block) {
 			from := packdict.RangeOf(block)
+			memory.Window.Saved += dictionaryReads
 			block, err = packdict.ExpandVerified(memory.Arena, block, pack[min(from.Offset, len(pack)):min(from.End(), len(pack))])
 		}
 		if err != nil {
 			break
 		}
 		blocks = append(blocks, block)
+		if at.Size < windowBlock {
+			memory.Window.Saved++
+		}
 	}
 	return blocks, nil
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"unsafe"
 
-	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -29,15 +28,15 @@ func BodySize(b stream.Block) int {
 // compressed, they are expanded into dst, which must have BodySize(b) bytes, and verified by the checksums
 // of their frames. Otherwise they alias the block. Errors have CodeCorrupt.
 func Open(dst []byte, b stream.Block) (Records, error) {
-	h := b.Header()
+	const sumSize = 4
+	h, encoded := b.Header(), b.Encoded()
+	stored := encoded[stream.BlockOverhead-sumSize : len(encoded)-sumSize]
 	r := Records{first: h.First, count: int(h.Count), body: dst}
 	if !b.Compressed() {
-		const sumSize = 4
-		encoded := b.Encoded()
-		r.body = encoded[stream.BlockOverhead-sumSize : len(encoded)-sumSize]
+		r.body = stored
 		return r, nil
 	}
-	if err := frames.Expand(dst, compression.Body(b)); err != nil {
+	if err := frames.Expand(dst, stored); err != nil {
 		return Records{}, stream.Errorf(stream.CodeCorrupt, "compressed block at position %d cannot be expanded: %v", h.First, err)
 	}
 	var sum uint64

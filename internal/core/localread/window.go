@@ -15,6 +15,9 @@ var ErrWindowFull = errors.New("the window of the sweep is full")
 // from the position of the first reader on, and loads each when it is first needed. Their bytes are not
 // verified; each block has a checksum. It is not safe for concurrent use.
 type Window struct {
+	Group uint32
+	// Saved is how many small reads of a file the window has saved in this pass.
+	Saved int
 	// Limit is the position of the first pack after the window. It is 0 until a read has determined it.
 	Limit stream.Position
 	// Refused is the pack that the last ErrWindowFull was about.
@@ -24,7 +27,6 @@ type Window struct {
 
 	room     int
 	together bool
-	used     bool
 	readers  []stream.Position // in order
 	packs    map[stream.Position][]byte
 	memory   borrow.Arena
@@ -38,7 +40,7 @@ func (w *Window) Begin(room int, readers []stream.Position, together bool) {
 	if w.packs == nil {
 		w.packs = map[stream.Position][]byte{}
 	}
-	w.room, w.readers, w.together, w.Limit, w.used = room, readers, together, 0, false
+	w.room, w.readers, w.together, w.Limit, w.Saved = room, readers, together, 0, 0
 }
 
 // Release gives back the window's memory.
@@ -46,9 +48,6 @@ func (w *Window) Release() {
 	w.memory.Release()
 	clear(w.packs)
 }
-
-// Unused reports whether the last pass has loaded no pack.
-func (w *Window) Unused() bool { return !w.used }
 
 // Start returns the position of the first reader.
 func (w *Window) Start() stream.Position { return w.readers[0] }
@@ -90,6 +89,6 @@ func (w *Window) Load(at stream.Position, bytes int, fill func([]byte) bool) []b
 	if !fill(pack) {
 		return nil
 	}
-	w.packs[at], w.used = pack, true
+	w.packs[at] = pack
 	return pack
 }

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/runnel-io/runnel/internal/lib/bufpool"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -86,6 +87,16 @@ func (c codec) encodeDeliveryPut(m *runnelv1.PutDeliveryRequest) (mem.BufferSlic
 
 // DeliveryAnswer is a PutDeliveryResponse on its way out.
 type DeliveryAnswer struct{ Results []PutResult }
+
+// ProtoReflect returns the answer as a generated message, for servers that do not use Codec.
+func (a *DeliveryAnswer) ProtoReflect() protoreflect.Message {
+	encoded, m := a.encode(), &runnelv1.PutDeliveryResponse{}
+	defer encoded.Free()
+	if err := proto.Unmarshal(encoded.Materialize(), m); err != nil {
+		return (*runnelv1.PutDeliveryResponse)(nil).ProtoReflect() // only invalid UTF-8 in an error's text causes that
+	}
+	return m.ProtoReflect()
+}
 
 func (a *DeliveryAnswer) encode() mem.BufferSlice {
 	buf := bufpool.Pool{}.Get(len(a.Results) * (sequenceMax + 4))

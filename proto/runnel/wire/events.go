@@ -85,7 +85,18 @@ func (w *chunkWriter) cut(b mem.Buffer) {
 	w.out = append(w.flush(), b)
 }
 
-func (e *EventWriter) encode() mem.BufferSlice { return append(e.w.flush(), last(nil, e.Sent)) }
+// encode puts a short end into the buffer that reports the sending, so that a small message to a slow reader
+// does not hold a whole chunk.
+func (e *EventWriter) encode() mem.BufferSlice {
+	w := &e.w
+	if w.pooled == nil || len(w.buf) >= chunkBytes/2 {
+		return append(w.flush(), last(nil, e.Sent))
+	}
+	end := bufpool.Pool{}.Get(max(len(w.buf), leastPooled))
+	*end = append((*end)[:0], w.buf...)
+	bufpool.Pool{}.Put(w.pooled)
+	return append(w.out, mem.NewBuffer(end, pooled(e.Sent)))
+}
 
 // EventReader receives a SubscribeShardsResponse. Each event gets memory of its own, so that a subscription
 // whose reader stalls does not keep the events of others in memory.

@@ -89,6 +89,19 @@ func TestEventsAreWhatTheLibraryEncodes(t *testing.T) {
 	}
 }
 
+func TestASmallMessageHoldsLittleMemory(t *testing.T) {
+	sent := false
+	w := EventWriter{Sent: func() { sent = true }}
+	w.AddPush(1, asPush(pushOf(50), nil))
+	data, held := w.encode(), 0
+	for _, b := range data {
+		held += cap(b.ReadOnlyData())
+	}
+	if data.Free(); held > 2*leastPooled || !sent {
+		t.Errorf("a message of %d bytes holds %d; Sent was called: %v", w.Len(), held, sent)
+	}
+}
+
 func FuzzEvents(f *testing.F) {
 	seed, err := proto.Marshal(someEvents())
 	if err != nil {
