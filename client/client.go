@@ -47,11 +47,12 @@ type Client struct {
 }
 
 // Sizes of messages and of what may be under way unread. A stream's window
-// bounds what one stalled reader makes the client keep.
+// bounds what one stalled reader makes the client keep. It is that of the connection, because one stream
+// carries all subscriptions.
 const (
 	maxSend      = stream.MaxPutBytes + 1<<20
 	maxReceive   = 3*stream.MaxReadBytes + 1<<20
-	streamWindow = 1 << 20
+	streamWindow = connWindow
 	connWindow   = 4 << 20
 	socketBuffer = 64 << 10
 )
