@@ -62,7 +62,7 @@ var goals = []goal{
 	{load: fanOut, figure: throughputTo(kafkaDefault, jetDefault), least: 1.5},
 	{load: fanOutLatency, figure: p99To(kafkaDefault, jetDefault), most: 1},
 	{load: fanOutLight, figure: p99To(kafkaDefault, jetDefault), most: 1},
-	{load: toFiles, figure: throughputTo(connect), least: 1.1},
+	{load: toFiles, figure: throughputTo(connect), least: 1.2},
 	{load: toFiles, figure: throughputTo(baseOne)},
 	{load: rows, figure: throughputTo(baseOne), least: 1.3},
 
