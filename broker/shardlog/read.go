@@ -98,9 +98,11 @@ func (m *Machine) readHistory(ctx context.Context, id stream.ShardID, l limit) (
 	if replay.MemoryOf(ctx).Window != nil {
 		return m.readForSweep(ctx, q, l)
 	}
+	tiers := m.tiers()
+	tiers.Arena = replay.MemoryOf(ctx).Arena
 	return reread.Blocks(ctx, m.cfg.AwaitRepair, q.From, l.records, func(from stream.Position, records int) ([]stream.Block, error) {
 		q.From, l.records = from, records
-		return m.tiers().Read(ctx, q, l.records, l.bytes, func(from, last stream.Position) ([]stream.Block, error) {
+		return tiers.Read(ctx, q, l.records, l.bytes, func(from, last stream.Position) ([]stream.Block, error) {
 			l.from, l.last = from, last
 			return m.readStore(ctx, id, l)
 		})

@@ -13,7 +13,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/lib/frames"
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -92,7 +92,12 @@ func (svc *Service) openBlock(r shardgroup.ShardRef, g *shardgroup.Group, key *s
 
 // ExpandStored is Expand for a block of this node's replica, which it reports as corrupt on failure.
 func (svc *Service) ExpandStored(r shardgroup.ShardRef, group uint32, block stream.Block) (stream.Block, error) {
-	block, err := svc.expand(r, group, block)
+	return svc.ExpandBorrowed(nil, r, group, block)
+}
+
+// ExpandBorrowed is ExpandStored into an arena, which may be nil. A block in the tail cache is shared instead.
+func (svc *Service) ExpandBorrowed(a *borrow.Arena, r shardgroup.ShardRef, group uint32, block stream.Block) (stream.Block, error) {
+	block, err := svc.expand(a, r, group, block)
 	return block, svc.reportCorrupt(r, group, err)
 }
 
@@ -102,10 +107,10 @@ const smallBlockBytes = 32 << 10
 // Expand returns a decrypted block in the form that yields records. Readers share the result if the
 // block is in the tail cache.
 func (svc *Service) Expand(r shardgroup.ShardRef, block stream.Block) (stream.Block, error) {
-	return svc.expand(r, r.Shard.GroupAt(block.Last()), block)
+	return svc.expand(nil, r, r.Shard.GroupAt(block.Last()), block)
 }
 
-func (svc *Service) expand(r shardgroup.ShardRef, group uint32, block stream.Block) (stream.Block, error) {
+func (svc *Service) expand(a *borrow.Arena, r shardgroup.ShardRef, group uint32, block stream.Block) (stream.Block, error) {
 	if !block.Compressed() {
 		return block, nil
 	}
@@ -118,7 +123,7 @@ func (svc *Service) expand(r shardgroup.ShardRef, group uint32, block stream.Blo
 		svc.expanding <- struct{}{}
 		defer func() { <-svc.expanding }()
 	}
-	return block.Expand(frames.Expand)
+	return a.Expand(block)
 }
 
 // reportCorrupt reports a block that cannot be decoded despite a valid checksum, and returns the error

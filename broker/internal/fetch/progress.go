@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -129,7 +130,7 @@ func (svc *Service) readShard(ctx context.Context, at Place, sinceMs int64, req 
 	if err != nil {
 		return Part{}, err
 	}
-	req.acceptVector = compression.AcceptsVector(ctx)
+	req.acceptVector, req.memory.Arena = compression.AcceptsVector(ctx), borrow.From(ctx)
 	req.From, req.MaxRecords, req.Whole = max(at.Next, 1), stream.MaxReadRecords, true
 	p, err := svc.read(ctx, r, req)
 	for len(p.Blocks) > 0 && p.Blocks[0].Block.Header().ArrivedMs < sinceMs {

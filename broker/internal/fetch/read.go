@@ -205,6 +205,7 @@ func (svc *Service) readStale(ctx context.Context, r shardgroup.ShardRef, group 
 // readPeer reads from another node. Blocks cross the network compressed, and are expanded here if the
 // reader needs that.
 func (svc *Service) readPeer(ctx context.Context, node string, r shardgroup.ShardRef, req ReadRequest) (Part, error) {
+	req.memory = replay.Memory{} // a peer in this process could use it after the call has given up
 	peer, compressed := svc.cfg.Peer(node), req
 	compressed.AcceptCompressed = true
 	p, err := peer.Read(ctx, compressed)
@@ -362,7 +363,9 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 	}
 	p := Part{Shard: shardgroup.ShardInfo(r.Shard), Next: next}
 	p.Blocks = slices.Grow(p.Blocks, len(blocks))
-	err = p.fill(blocks, req, func(b stream.Block) (stream.Block, error) { return svc.keys.ExpandStored(r, g.ID, b) })
+	err = p.fill(blocks, req, func(b stream.Block) (stream.Block, error) {
+		return svc.keys.ExpandBorrowed(req.memory.Arena, r, g.ID, b)
+	})
 	if err != nil && len(p.Blocks) == 0 { // otherwise the next read begins at the corrupt block
 		return Part{}, err
 	}

@@ -85,12 +85,13 @@ func (c *Call) End(blocks []stream.Block) {
 
 func (c *Call) waitedSince(t time.Time) { c.waited += time.Since(t) }
 
-// Reader reads blocks of one region. It sees the store as it was when it was opened.
+// Reader reads blocks of one region. It sees the store as it was when it was opened or, in a sweep, first needed.
 type Reader struct {
 	call         *Call
 	region       Region
 	segmentBytes uint64
-	it           *storage.Iter
+	store        storage.Reader
+	it           *storage.Iter // nil until open is called
 	hints        *extentCache
 	key          []byte
 	dictionary   []byte
@@ -98,15 +99,27 @@ type Reader struct {
 
 // Open returns a reader of a region in a segment of the given size. The caller must close it.
 func (c *Call) Open(store storage.Reader, region Region, segmentBytes uint64) (*Reader, error) {
-	it, err := store.NewIter(key.BlockBounds(region.Group, region.Class, region.Segment, key.Packs(region.Stream)))
-	if err != nil {
-		return nil, err
+	r := &Reader{call: c, region: region, segmentBytes: segmentBytes, store: store, hints: c.scheduler.extents()}
+	if c.memory.Window != nil { // most reads of a sweep need nothing but the window
+		return r, nil
 	}
-	return &Reader{call: c, region: region, segmentBytes: segmentBytes, it: it, hints: c.scheduler.extents()}, nil
+	return r, r.open()
+}
+
+func (r *Reader) open() (err error) {
+	if r.it == nil {
+		r.it, err = r.store.NewIter(key.BlockBounds(r.region.Group, r.region.Class, r.region.Segment, key.Packs(r.region.Stream)))
+	}
+	return err
 }
 
 // Close releases the reader. Its blocks remain valid.
-func (r *Reader) Close() error { return r.it.Close() }
+func (r *Reader) Close() error {
+	if r.it == nil {
+		return nil
+	}
+	return r.it.Close()
+}
 
 // Block reads one block, without read-ahead. It returns the same errors as Append.
 func (r *Reader) Block(at Location) (stream.Block, error) {
@@ -186,6 +199,9 @@ type diskRead struct {
 
 // read sets blocks[i] to the block at batch[i], and returns how many reads went to the disk.
 func (r *Reader) read(blocks []stream.Block, batch []Location, size int) (missed int, err error) {
+	if err = r.open(); err != nil {
+		return 0, err
+	}
 	if missed, err = r.fill(blocks, batch, size); err != nil {
 		return 0, err
 	}

@@ -88,6 +88,12 @@ func (r *Reader) loadPack(ctx context.Context, at Location) ([]byte, error) {
 	if at.Size >= windowBlock {
 		return nil, nil
 	}
+	if w.Excludes(at.Pack) {
+		return nil, w.Refuse(at.Pack)
+	}
+	if err := r.open(); err != nil {
+		return nil, err
+	}
 	if w.Limit == 0 {
 		w.Limit = r.windowLimit(w)
 	}

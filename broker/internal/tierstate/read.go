@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/storage"
@@ -15,7 +16,8 @@ import (
 type Reader struct {
 	Store  storage.Reader
 	Group  uint32
-	Client *tier.Client // nil on a node without tiered storage
+	Client *tier.Client  // nil on a node without tiered storage
+	Arena  *borrow.Arena // for tier.Query; may be nil
 }
 
 // Local returns the first local blocks at positions from to last, and none only if there are none.
@@ -81,8 +83,8 @@ func (r Reader) merge(ctx context.Context, q Range, last stream.Position, maxRec
 			continue
 		}
 		res, err := r.Client.Read(ctx, o.Ref(r.Group), tier.Query{
-			Shard: q.Shard, From: q.From, End: end, FloorMs: q.FloorMs, MaxRecords: maxRecords, MaxBytes: maxBytes,
-			Following: func(n int) []tier.Ref { return r.following(o, q.Shard, last, n) },
+			Shard: q.Shard, From: q.From, End: end, FloorMs: q.FloorMs, MaxRecords: maxRecords, MaxBytes: maxBytes, Arena: r.Arena,
+			Following: tier.ObjectsFunc(func(n int) []tier.Ref { return r.following(o, q.Shard, last, n) }),
 		})
 		if err != nil && !planted.On(planted.TierSkipUnreadable) {
 			return nil, err

@@ -29,6 +29,7 @@ type Arena struct {
 	chunks []*[]byte
 	free   []byte // the rest of a chunk
 	held   int
+	shared []func() // see Share
 }
 
 // Bytes returns n bytes with arbitrary contents.
@@ -49,6 +50,11 @@ func (a *Arena) Bytes(n int) []byte {
 	return b
 }
 
+// Share makes the arena hold so many bytes that belong to someone else. Release then calls done.
+func (a *Arena) Share(bytes int, done func()) {
+	a.shared, a.held = append(a.shared, done), a.held+bytes
+}
+
 // Held returns how much memory the arena holds.
 func (a *Arena) Held() int {
 	if a == nil {
@@ -64,6 +70,9 @@ func (a *Arena) Release() {
 	}
 	for _, chunk := range a.chunks {
 		Return(chunk)
+	}
+	for _, done := range a.shared {
+		done()
 	}
 	clear(a.chunks)
 	*a = Arena{chunks: a.chunks[:0]}

@@ -1,5 +1,7 @@
 package tier
 
+import "github.com/runnel-io/runnel/internal/core/borrow"
+
 const (
 	// indexPart is the part number of an object's index. A page has the number of its first chunk.
 	indexPart = -1
@@ -13,7 +15,7 @@ type cacheKey struct {
 }
 
 // An entry is a page or an index that is cached or being downloaded. A reader may keep using an
-// entry that has been evicted.
+// entry that has been evicted, so a page's memory is reused only once all its readers have returned it.
 type entry struct {
 	key cacheKey
 
@@ -28,7 +30,9 @@ type entry struct {
 	request      *request // nil once it is loaded and not unread
 	unread       bool     // it was read ahead, and no reader has asked for it
 	wanted       bool     // a page that the last read has not finished
-	ring         *ring    // nil while it is being downloaded
+	readers      int      // that have got it and not returned it; one that may keep its blocks never does
+	evicted      bool
+	ring         *ring // nil while it is being downloaded
 	older, newer *entry
 	visits       *visits // of a loaded index
 }
@@ -114,6 +118,7 @@ func (c *cache) get(key cacheKey) *entry {
 	e := c.entries[key]
 	switch {
 	case e == nil:
+		return nil
 	case e.loading():
 		e.request.awaited = true
 		c.clearUnread(e)
@@ -122,7 +127,25 @@ func (c *cache) get(key cacheKey) *entry {
 		c.read.pushNewest(e)
 		e.wanted = false
 	}
+	e.readers++
 	return e
+}
+
+// giveBack ends one reader's use of pages.
+func (c *Client) giveBack(pages []*entry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, e := range pages {
+		e.readers--
+		e.reuseIfIdle()
+	}
+}
+
+func (e *entry) reuseIfIdle() {
+	if e.evicted && e.readers == 0 && e.page.pooled != nil {
+		borrow.Return(e.page.pooled)
+		e.page = contents{}
+	}
 }
 
 // begin adds an entry whose download starts. The caller must call finish.
@@ -131,6 +154,8 @@ func (c *cache) begin(key cacheKey, bytes int64, r *request, unread bool) *entry
 	c.entries[key] = e
 	if unread {
 		r.unread++
+	} else {
+		e.readers++
 	}
 	c.resize(e, bytes+entryOverhead)
 	c.evict()
@@ -247,6 +272,8 @@ func (c *cache) remove(e *entry) {
 	if c.entries[e.key] == e {
 		delete(c.entries, e.key)
 	}
+	e.evicted = true
+	e.reuseIfIdle()
 }
 
 func (c *cache) clearUnread(e *entry) {

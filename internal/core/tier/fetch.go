@@ -218,6 +218,7 @@ func (c *Client) loadPages(ctx context.Context, s span, entries []*entry) {
 		p := s.pageOf(e.key.part)
 		if failed == nil {
 			e.page.blocks = make([]stream.Block, 0, blocks+blocks/8)
+			e.page.borrowFor(p)
 			stored = e.page.prepare(p, &buffer)
 			failed = d.read(ctx, stored)
 		}

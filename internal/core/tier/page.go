@@ -8,6 +8,7 @@ import (
 	"sort"
 	"unsafe"
 
+	"github.com/runnel-io/runnel/internal/lib/bufpool"
 	"github.com/runnel-io/runnel/internal/lib/frames"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -65,6 +66,15 @@ type contents struct {
 	data   []byte         // the chunks
 	blocks []stream.Block // alias data
 	starts []int          // where each chunk but the first begins in blocks
+	pooled *[]byte        // data, if it is from package bufpool
+}
+
+// borrowFor gives c pooled memory for a page, unless the pool's sizes would waste much of the cache.
+func (c *contents) borrowFor(p page) {
+	if n := int(p.bytes); bufpool.Capacity(n) <= n+n/2 {
+		c.pooled = bufpool.Pool{}.Get(n)
+		c.data = *c.pooled
+	}
 }
 
 // prepare empties c, and returns where p's stored bytes must be read to. It reuses c's memory, and

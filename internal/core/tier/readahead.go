@@ -159,7 +159,7 @@ func (c *Client) readAhead(q Query, s span, a lookahead) {
 	// An index must arrive before its pages can be requested, so indexes are read twice as far ahead.
 	var following []Ref
 	if a.left < 2*a.window && q.Following != nil {
-		following = q.Following(maxFollowing)
+		following = q.Following.Objects(maxFollowing)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -52,7 +52,7 @@ func (h *history) read(ctx context.Context, c *Client, shard uint32, from, end s
 		o := int(from-1) / h.each
 		res, err := c.Read(ctx, h.refs[o], Query{
 			Shard: shardID(shard), From: from, End: stream.Position(1 + (o+1)*h.each), MaxRecords: step, MaxBytes: 10 << 20,
-			Following: func(n int) []Ref { return h.refs[o+1 : min(o+1+n, len(h.refs))] },
+			Following: ObjectsFunc(func(n int) []Ref { return h.refs[o+1 : min(o+1+n, len(h.refs))] }),
 		})
 		if err != nil {
 			return from, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sort"
 
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -22,8 +23,17 @@ type Query struct {
 
 	// Following returns up to n objects that hold the shard's next blocks, in order, for reading ahead.
 	// It may be nil. Read calls it at most once, before it returns.
-	Following func(n int) []Ref
+	Following interface{ Objects(n int) []Ref } // not a function, so that the released Query stays comparable
+
+	// Arena, unless it is nil, limits the life of the blocks to its own, so that their memory can be reused.
+	Arena *borrow.Arena
 }
+
+// ObjectsFunc adapts a function for Query.Following.
+type ObjectsFunc func(n int) []Ref
+
+// Objects calls f.
+func (f ObjectsFunc) Objects(n int) []Ref { return f(n) }
 
 // Result is what a read found.
 type Result struct {
@@ -70,6 +80,9 @@ func (c *Client) read(ctx context.Context, ref Ref, q Query) (Result, error) {
 	var res Result
 	entries, err := c.fetch(ctx, s, ahead)
 	if err == nil {
+		if pages := entries; q.Arena != nil {
+			q.Arena.Share(int(s.bytes()), func() { c.giveBack(pages) })
+		}
 		c.readAhead(q, s, ahead)
 		res, entries, err = q.await(ctx, s, entries)
 	}

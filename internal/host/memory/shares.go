@@ -106,7 +106,7 @@ var rules = [uses]rule{
 	TailReads:     {name: "tail_reads", min: 1, max: 10, floor: 10, holds: "gRPC reads near the tail, while `reads` is full"},
 	AWSReads:      {name: "aws_reads", min: 2, max: 32, floor: 32, holds: "`GetRecords` responses"},
 	AWSEvents:     {name: "aws_events", min: 2, max: 32, floor: 32, holds: "`SubscribeToShard` events"},
-	Reads:         {name: "reads", min: 4, max: 32, floor: 32, holds: "gRPC read responses and subscription events"},
+	Reads:         {name: "reads", min: 4, max: 32, floor: 32, holds: "gRPC read responses, subscription events, and the packs of wide replays"},
 	PutStreams:    {name: "put_streams", kind: lasting, min: 2, max: 110, holds: "Open gRPC put streams"},
 	Subscriptions: {name: "subscriptions", kind: lasting, min: 2, max: 110, holds: "Open gRPC subscriptions"},
 

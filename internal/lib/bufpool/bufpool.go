@@ -38,6 +38,14 @@ func (Pool) Get(length int) *[]byte {
 	return &b
 }
 
+// Capacity returns the capacity of a new buffer of the given length.
+func Capacity(length int) int {
+	if class, _ := slices.BinarySearch(sizes[:], length); class < len(sizes) {
+		return sizes[class]
+	}
+	return length
+}
+
 // Put takes back a buffer that is not in use any more.
 func (Pool) Put(b *[]byte) {
 	if class, exact := slices.BinarySearch(sizes[:], cap(*b)); exact || class == len(sizes) {

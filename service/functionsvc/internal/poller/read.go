@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/stream"
@@ -103,8 +104,11 @@ func (l *lane) scan(from stream.Position, take func(record) bool) (reach, error)
 	if err != nil {
 		return end, err
 	}
+	var arena borrow.Arena // the encoder copies each record
+	defer arena.Release()
 	for range maxReads {
-		ctx, cancel := context.WithTimeout(l.polling, cluster.OperationTimeout)
+		arena.Release()
+		ctx, cancel := context.WithTimeout(borrow.With(l.polling, &arena), cluster.OperationTimeout)
 		part, err := l.env.Broker.ReadShard(ctx, broker.Place{Shard: l.id, Next: end.next}, 0, readBytes)
 		if cancel(); err == nil && part.Stale && part.Records == 0 {
 			err = cluster.ErrNoLeader
