@@ -279,6 +279,8 @@ func TestClientsFollowAMovingShard(t *testing.T) {
 			}
 		}
 
+		live.Close() // or the replay would share its call
+		time.Sleep(time.Second)
 		reads.take(topology)
 		replay, err := reader.Subscribe(t.Context(), movedStream, shard, client.Horizon(), client.WithCredit(1))
 		m.must(nil, err)

@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
+	"github.com/runnel-io/runnel/api/internal/pace"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/lib/retry"
@@ -170,7 +170,7 @@ func (o *outbox) finish() {
 }
 
 // send sends messages until ctx ends or the outbox is finished. Small messages are paced, and events gather meanwhile.
-func (o *outbox) send(ctx context.Context, call grpc.ServerStream, pace *flow.Pace) error {
+func (o *outbox) send(ctx context.Context, call grpc.ServerStream, pacing *pace.Pace) error {
 	for ctx.Err() == nil {
 		m, finished := o.take()
 		if finished {
@@ -187,8 +187,8 @@ func (o *outbox) send(ctx context.Context, call grpc.ServerStream, pace *flow.Pa
 		if err := call.SendMsg(&m.events); err != nil {
 			return err
 		}
-		if m.records && m.events.Len() <= flow.SmallPush {
-			if rest := time.Until(pace.Next(time.Now())); rest > 0 {
+		if m.records && m.events.Len() <= pace.SmallMessage {
+			if rest := time.Until(pacing.Next(time.Now())); rest > 0 {
 				retry.Sleep(ctx, rest)
 			}
 		}

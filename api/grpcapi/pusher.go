@@ -73,7 +73,7 @@ func (h held) release() {
 	h.arena.Release()
 }
 
-// begin finds the place and tells the client.
+// begin finds the place. Its caller must then call announce or close the subscription.
 func (p *pusher[S]) begin(ctx context.Context, start *runnelv1.SubscribeStart) error {
 	place, placeErr := from(start.GetFrom())
 	terms, termsErr := termsOf(start)
@@ -96,6 +96,12 @@ func (p *pusher[S]) begin(ctx context.Context, start *runnelv1.SubscribeStart) e
 	begins := sub.Idle()
 	p.sub, p.at, p.stream, p.shard = sub, begins.Next, of.Stream, begins.Shard.ID.Index
 	p.credit.Add(start.GetCredit())
+	return nil
+}
+
+// announce tells the client where the subscription starts.
+func (p *pusher[S]) announce() error {
+	begins := p.sub.Idle()
 	return p.out.Send(&runnelv1.SubscribeResponse{Response: &runnelv1.SubscribeResponse_Started{
 		Started: &runnelv1.SubscribeStarted{
 			CreatedSec: begins.Shard.Start.CreatedSec, Shard: p.shard, Next: uint64(p.at), StreamId: uint64(begins.Shard.ID.Stream),

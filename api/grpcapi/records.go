@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
+	"github.com/runnel-io/runnel/api/internal/pace"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -20,7 +21,7 @@ type recordService[S Subscription] struct {
 	cfg       Config
 	pushes    *pushMemory
 	tailReads *pushMemory
-	pace      *flow.Pace
+	pace      *pace.Pace
 	stopping  flow.Signal
 
 	putting flow.PutMemory

@@ -3,6 +3,7 @@ package grpcapi
 import (
 	"context"
 	"math"
+	"runtime"
 	"time"
 
 	"google.golang.org/grpc"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
+	"github.com/runnel-io/runnel/api/internal/pace"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/host/tracing"
@@ -101,7 +103,7 @@ func Register[S Subscription](s grpc.ServiceRegistrar, b Broker[S], cfg Config) 
 	}
 	runnelv1.RegisterStreamServiceServer(s, &streamService{broker: b})
 	records := &recordService[S]{
-		broker: b, cfg: cfg, pushes: newPushMemory(cfg.Memory.Share(reads)), pace: flow.NewPace(time.Now()), putting: cfg.putMemory(puts),
+		broker: b, cfg: cfg, pushes: newPushMemory(cfg.Memory.Share(reads)), pace: pace.New(time.Now(), runtime.GOMAXPROCS(0)), putting: cfg.putMemory(puts),
 		tailReads: newPushMemory(cfg.Memory.Share(tailReads)),
 	}
 	runnelv1.RegisterRecordServiceServer(s, records)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
+	"github.com/runnel-io/runnel/api/internal/pace"
 	"github.com/runnel-io/runnel/broker"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -18,7 +19,7 @@ import (
 type subscribeCall struct {
 	runnelv1.RecordService_SubscribeServer
 
-	pace    *flow.Pace
+	pace    *pace.Pace
 	started chan struct{} // closed when start is there
 	start   *runnelv1.SubscribeStart
 	blocks  []wire.Block // of the message that is being sent
@@ -50,6 +51,9 @@ func (p *pusher[S]) run(ctx context.Context, start *runnelv1.SubscribeStart) err
 		return err
 	}
 	defer p.sub.Close()
+	if err := p.announce(); err != nil {
+		return err
+	}
 	defer p.stopWaiting()
 	p.service.pushes.join()
 	defer p.service.pushes.leave()
@@ -98,7 +102,7 @@ func (c *subscribeCall) push(p wire.Push, blocks []broker.ReadBlock, of held) (d
 		p.Sent = of.release
 	}
 	err = c.SendMsg(&p)
-	if bytes > 0 && bytes <= flow.SmallPush {
+	if bytes > 0 && bytes <= pace.SmallMessage {
 		due = c.pace.Next(time.Now())
 	}
 	return due, err

@@ -135,7 +135,7 @@ func (w *worker) step() error {
 		return nil
 	}
 	if m.sub == nil {
-		return m.open(ctx)
+		return w.open(ctx)
 	}
 	if m.waits && !w.detach() && m.sub.ReadPeer(ctx) != "" {
 		return errNoRoom
@@ -160,12 +160,18 @@ func (w *worker) step() error {
 	}
 }
 
-// open begins the subscription.
-func (m *member) open(ctx context.Context) error {
+// open begins the subscription. One that will wait for another node gets the memory for that first, because
+// a client reports a refused start, but reconnects silently after any later refusal.
+func (w *worker) open(ctx context.Context) error {
+	m := w.member
 	err := m.begin(ctx, m.start)
-	if m.start = nil; m.sub != nil {
-		m.sub.OnChange(m.wake)
-		m.begun.Store(true)
+	if m.start = nil; err != nil {
+		return err
 	}
-	return err
+	m.sub.OnChange(m.wake)
+	m.begun.Store(true)
+	if m.sub.ReadPeer(ctx) != "" && !w.detach() {
+		return errNoRoom
+	}
+	return m.announce()
 }

@@ -9,9 +9,12 @@ package kinesis
 import (
 	"context"
 	"crypto/rand"
+	"runtime"
 	"strings"
+	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/api/internal/pace"
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/auth/policy"
 	"github.com/runnel-io/runnel/broker"
@@ -145,7 +148,7 @@ func Service(b Broker, cfg Config) awsapi.Service {
 		broker: b, home: homeOf(b), answers: &answers{cfg.Memory.Share(memory.AWSReads)},
 		tailAnswers: &answers{cfg.Memory.Share(memory.AWSTailReads)}, events: &answers{cfg.Memory.Share(memory.AWSEvents)},
 		observe: cfg.Observe, fits: cfg.Fits, makeTable: cfg.MakeTable, dropTable: cfg.DropTable, channelID: cfg.ChannelID,
-		queueLabels: cfg.QueueLabels, prepare: cfg.Prepare, admitPolicy: cfg.AdmitPolicy,
+		queueLabels: cfg.QueueLabels, prepare: cfg.Prepare, admitPolicy: cfg.AdmitPolicy, pace: pace.New(time.Now(), runtime.GOMAXPROCS(0)),
 	}
 	return awsapi.Service{
 		Target:    "Kinesis_20131202",
@@ -212,6 +215,7 @@ type service struct {
 	answers     *answers     // of GetRecords
 	tailAnswers *answers     // of GetRecords near the tail, while answers is full
 	events      *answers     // of SubscribeToShard
+	pace        *pace.Pace   // of SubscribeToShard
 	observe     Observe      // may be nil
 
 	fits        func(name string, d *definition.Definition) error                                           // may be nil

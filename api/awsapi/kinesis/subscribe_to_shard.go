@@ -56,7 +56,7 @@ func (s service) doSubscribe(ctx context.Context, r *awsapi.Request) (awsapi.Eve
 		defer sub.Close()
 		trace := tracing.From(ctx)
 		sending := trace.Now()
-		f := feed{sub: sub, answers: s.events, record: s.largestRecord(c.Stream), told: func(e *broker.SubscriptionEvent, err error) {
+		f := feed{sub: sub, answers: s.events, pace: s.pace, record: s.largestRecord(c.Stream), told: func(e *broker.SubscriptionEvent, err error) {
 			if n := len(e.Blocks); n > 0 {
 				trace.Passed(tracing.Push, tracing.Records{Stream: c.Stream, Shard: e.Shard.ID.Index, First: e.Blocks[0].First, Last: e.Blocks[n-1].Last}, sending, err)
 			}

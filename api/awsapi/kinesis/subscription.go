@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/api/internal/pace"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/lib/retry"
@@ -36,6 +37,7 @@ type subscription interface {
 type feed struct {
 	sub     subscription
 	answers *answers
+	pace    *pace.Pace
 	record  int                                    // how large one may be
 	told    func(*broker.SubscriptionEvent, error) // after each event
 
@@ -70,6 +72,11 @@ func (f *feed) events(ctx context.Context) iter.Seq2[shape.Reply, error] {
 			}
 			f.answers.leave(f.room)
 			f.room = 0
+			if len(e.Blocks) > 0 && e.MillisBehind == 0 && blockBytes(e.Blocks) <= pace.SmallMessage {
+				if rest := time.Until(f.pace.NextTick(time.Now())); rest > 0 {
+					retry.Sleep(life, rest)
+				}
+			}
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/awsapi/json11"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
+	"github.com/runnel-io/runnel/api/internal/pace"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -26,7 +27,7 @@ type heard struct {
 func listen(ctx context.Context, steps ...step) (all []heard) {
 	begun := time.Now()
 	told := 0
-	f := &feed{sub: &script{steps: steps}, answers: newAnswers(leastAnswer), told: func(*broker.SubscriptionEvent, error) { told++ }}
+	f := &feed{pace: pace.New(time.Now(), 1), sub: &script{steps: steps}, answers: newAnswers(leastAnswer), told: func(*broker.SubscriptionEvent, error) { told++ }}
 	for reply, err := range f.events(ctx) {
 		h := heard{after: time.Since(begun), err: err}
 		if err == nil {
@@ -170,6 +171,30 @@ func TestSubscriberHearsRecords(t *testing.T) {
 	})
 }
 
+func TestSubscribersOfABusyNodeHearOnTicks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		res, err := (&fake{t: t}).ReadUpTo(t.Context(), "somewhere", 10, stream.MaxReadBytes)
+		if err != nil {
+			t.Fatal(err)
+		}
+		const every, events = 100 * time.Microsecond, 300
+		steps := slices.Repeat([]step{{after: every, event: broker.SubscriptionEvent{Shard: res.Shard, Blocks: res.Blocks}}}, events)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var waits []time.Duration
+		all := listen(ctx, steps...)
+		for i := 1; i < events; i++ {
+			if all[i].after-all[i-1].after > every {
+				waits = append(waits, all[i].after-every)
+			}
+		}
+		// The first events fit the node's budget.
+		if len(waits) == 0 || waits[0] < 200*every || slices.ContainsFunc(waits, func(at time.Duration) bool { return at%pace.Tick != 0 }) {
+			t.Errorf("the subscriber waited until %v", waits)
+		}
+	})
+}
+
 // TestSubscriberHasToWait checks that who is behind hears so while its rate, or others who have the memory for
 // answers, keep it from reading.
 func TestSubscriberHasToWait(t *testing.T) {
@@ -180,7 +205,7 @@ func TestSubscriberHasToWait(t *testing.T) {
 			t.Fatal(err)
 		}
 		begun := time.Now()
-		f := &feed{sub: &script{free: begun.Add(6 * time.Second)}, answers: a, told: func(*broker.SubscriptionEvent, error) {}}
+		f := &feed{pace: pace.New(time.Now(), 1), sub: &script{free: begun.Add(6 * time.Second)}, answers: a, told: func(*broker.SubscriptionEvent, error) {}}
 		const behind = `"MillisBehindLatest":1`
 		var told []time.Duration
 		for reply, err := range f.events(t.Context()) {
@@ -211,7 +236,7 @@ func TestSlowSubscriberHoldsItsEvent(t *testing.T) {
 			t.Fatal(err)
 		}
 		records := step{event: broker.SubscriptionEvent{Shard: res.Shard, Blocks: res.Blocks, MillisBehind: 25, Continuation: res.Shard.Start}}
-		f := &feed{sub: &script{steps: []step{records}}, answers: newAnswers(leastAnswer), told: func(*broker.SubscriptionEvent, error) {}}
+		f := &feed{pace: pace.New(time.Now(), 1), sub: &script{steps: []step{records}}, answers: newAnswers(leastAnswer), told: func(*broker.SubscriptionEvent, error) {}}
 		want := []int{blockBytes(res.Blocks), 0} // the second event says that there is nothing
 		for range f.events(t.Context()) {
 			free := int64(leastAnswer - want[0])

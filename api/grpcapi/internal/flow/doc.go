@@ -1,2 +1,2 @@
-// Package flow controls how much a subscription may send and when, and how much incoming calls may hold.
+// Package flow controls how much a subscription may send, and how much incoming calls may hold.
 package flow
