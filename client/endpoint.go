@@ -22,6 +22,8 @@ type endpoint struct {
 
 	putBytes atomic.Uint64 // of all single Puts; selects their lane
 
+	subscriptions subscriptionCounts
+
 	cluster string      // that the node was said to belong to; "" for an address of the user's
 	strange atomic.Bool // it does not
 

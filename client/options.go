@@ -54,8 +54,8 @@ func WithKey(id, secret, token string) Option {
 }
 
 // WithConnections sets the number of connections per node, from 1 to 64. Puts and subscriptions are
-// spread across them. The default is 1, which carries several hundred MB/s; raise it only if that
-// is the bottleneck.
+// spread across them, except that subscriptions to one stream beyond the first 16 share a connection.
+// The default is 1, which carries several hundred MB/s; raise it only if that is the bottleneck.
 func WithConnections(n int) Option { return func(o *config) { o.connections = n } }
 
 // WithGivenNodes restricts the client to the addresses passed to New. Those nodes forward requests

@@ -36,7 +36,7 @@ func (m *message) forget() {
 // lane's other subscriptions, unless the node is too old for that or the call depends on values in ctx.
 func (s *Subscription) open(ctx context.Context, l *lane, first *message) (source, error) {
 	start := s.startMessage()
-	shared, err := l.subscribe(ctx, start)
+	shared, err := l.gathered(ctx, s.name).subscribe(ctx, start)
 	if err == nil {
 		err = s.receive(shared, first, slowAnswer)
 	}

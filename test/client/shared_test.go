@@ -80,6 +80,58 @@ func TestSubscriptionsShareOneCall(t *testing.T) {
 	})
 }
 
+func TestAWideStreamGathersOnOneConnection(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		var mu sync.Mutex
+		var calls []*int
+		c := testcluster.Start(t, broker.Config{}).Client(t, client.WithConnections(4), interceptStreams(
+			func(method string, open func() (grpc.ClientStream, error)) (grpc.ClientStream, error) {
+				call, err := open()
+				if method != subscribeMethod || err != nil {
+					return call, err
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				calls = append(calls, new(int))
+				return startCounter{call, &mu, calls[len(calls)-1]}, nil
+			}))
+		const shards = 100
+		testcluster.Create(t, c, "s", shards)
+		for i := range uint32(shards) {
+			sub, err := c.Subscribe(t.Context(), "s", stream.ShardName(i), client.Latest())
+			must(t, err)
+			defer sub.Close()
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		var starts []int
+		for _, n := range calls {
+			starts = append(starts, *n)
+		}
+		if slices.Sort(starts); !slices.Equal(starts, []int{4, 4, 4, shards - 12}) {
+			t.Errorf("the calls carry %v subscriptions", starts)
+		}
+	})
+}
+
+type startCounter struct {
+	grpc.ClientStream
+
+	mu     *sync.Mutex
+	starts *int
+}
+
+func (s startCounter) SendMsg(m any) error {
+	s.mu.Lock()
+	for _, command := range m.(*runnelv1.SubscribeShardsRequest).GetCommands() {
+		if command.GetStart() != nil {
+			*s.starts++
+		}
+	}
+	s.mu.Unlock()
+	return s.ClientStream.SendMsg(m)
+}
+
 func TestSubscriptionsFallBackToCallsOfTheirOwn(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		n := testcluster.Start(t, broker.Config{})
