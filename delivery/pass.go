@@ -17,12 +17,15 @@ type pass struct {
 	w    *worker
 	lane *lane
 
-	demands  chan stream.Position // for reads: where to read again, or 0 to continue
+	demands  chan demand
 	reads    chan read
 	demanded bool            // a read is in progress
 	rewindTo stream.Position // of the first record that was dropped; 0 for none
 	counted  stream.Position // the records before it count as read
 	loans    []loan          // in order of position
+
+	reading     context.Context // of the current reader; see demand
+	stopReading context.CancelFunc
 
 	next    gathered // the batch that is being gathered
 	waiting []Record // that were read and are not in it yet
@@ -80,7 +83,7 @@ func (g *gathered) bounds() (first, last stream.Position) {
 }
 
 func newPass(w *worker) *pass {
-	p := &pass{w: w, lane: w.lane(), demands: make(chan stream.Position, 1), reads: make(chan read), timer: time.NewTimer(time.Hour)}
+	p := &pass{w: w, lane: w.lane(), demands: make(chan demand, 1), reads: make(chan read), timer: time.NewTimer(time.Hour)}
 	p.timer.Stop()
 	p.next.memory = p.lane.memory.hold()
 	if w.intent != nil {
@@ -132,12 +135,12 @@ func (p *pass) run(ctx context.Context) error {
 // await waits until there is something to do.
 func (p *pass) await(ctx context.Context) error {
 	reads := p.reads
-	if p.demand(); len(p.waiting) > 0 {
+	if p.demand(ctx); len(p.waiting) > 0 {
 		reads = nil // regather has returned records while a read was in progress
 	}
 	select {
 	case r := <-reads:
-		if r.err != nil {
+		if r.err != nil && p.rewindTo == 0 { // otherwise dropWaiting has ended the read
 			return r.err
 		}
 		p.accept(&r)

@@ -49,7 +49,13 @@ type loan struct {
 // recordBytes is the size of a Record without its key and data.
 const recordBytes = 80
 
-// read makes one read for each demand, until ctx ends or a read fails.
+// demand asks for one read.
+type demand struct {
+	rewindTo stream.Position // where to read again, or 0 to continue
+	ctx      context.Context // ends when the reader's position is of no use any more
+}
+
+// read makes one read for each demand, until ctx ends.
 func (p *pass) read(ctx context.Context, from client.From) {
 	var reader Reader
 	closeReader := func() {
@@ -60,26 +66,25 @@ func (p *pass) read(ctx context.Context, from client.From) {
 	}
 	defer closeReader()
 	for {
+		var d demand
 		select {
-		case rewindTo := <-p.demands:
-			if rewindTo != 0 {
+		case d = <-p.demands:
+			if d.rewindTo != 0 {
 				closeReader()
-				from = client.AtPosition(rewindTo)
+				from = client.AtPosition(d.rewindTo)
 			}
 		case <-ctx.Done():
 			return
 		}
 		if reader == nil {
-			opened, err := p.w.p.engine.cfg.Source.Subscribe(ctx, p.w.p.stream.Load().From, p.w.lease.Shard, from)
+			opened, err := p.w.p.engine.cfg.Source.Subscribe(d.ctx, p.w.p.stream.Load().From, p.w.lease.Shard, from)
 			if err != nil {
 				p.hand(ctx, read{err: err})
-				return
+				continue
 			}
 			reader = opened
 		}
-		if r := readNext(ctx, reader); !p.hand(ctx, r) || r.err != nil {
-			return
-		}
+		p.hand(ctx, readNext(d.ctx, reader))
 	}
 }
 
@@ -99,24 +104,26 @@ func readNext(ctx context.Context, reader Reader) (r read) {
 	return r
 }
 
-func (p *pass) hand(ctx context.Context, r read) bool {
+func (p *pass) hand(ctx context.Context, r read) {
 	if stream.CodeOf(r.err) == stream.CodeNotFound {
 		r.err = goneError{r.err}
 	}
 	select {
 	case p.reads <- r:
-		return true
 	case <-ctx.Done():
-		return false
 	}
 }
 
 // demand asks for another read if its records could join the next batch.
-func (p *pass) demand() {
-	if !p.demanded && len(p.waiting) == 0 && !p.ended && !p.next.closed {
-		p.demands <- p.rewindTo
-		p.demanded, p.rewindTo = true, 0
+func (p *pass) demand(ctx context.Context) {
+	if p.demanded || len(p.waiting) > 0 || p.ended || p.next.closed {
+		return
 	}
+	if p.reading == nil || p.rewindTo != 0 {
+		p.reading, p.stopReading = context.WithCancel(ctx)
+	}
+	p.demands <- demand{p.rewindTo, p.reading}
+	p.demanded, p.rewindTo = true, 0
 }
 
 // accept makes the records of a read wait for a batch.
@@ -186,6 +193,7 @@ func (p *pass) dropWaiting(first int) {
 	p.loans = slices.Delete(p.loans, first, len(p.loans))
 	p.rewindTo, p.waiting, p.sizes, p.ended = p.waiting[0].position(), nil, nil, false
 	p.next.closed = len(p.next.records) > 0
+	p.stopReading() // a read that is in progress may be waiting on a quiet shard
 }
 
 // repay ends the loans whose records are all in batches that have been delivered. If a destination may still

@@ -181,3 +181,25 @@ type discard struct{}
 func (discard) Put(context.Context, *destination.Batch, []destination.Failure, setaside.Try) error {
 	return nil
 }
+
+func TestDroppedRecordsDoNotWaitForAReadOfAQuietShard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, to := &lendingCluster{memoryCluster: newMemoryCluster(t, 1)}, &scale{t: t}
+		e, of, stop := startExpanding(c, to, newShelf(t), smallMemory, expanding(128))
+		defer stop()
+		e.readAhead.Add(e.readAhead.Max())
+		data := gzipped(t, make([]byte, 1<<20))
+		for range 5 {
+			c.put(0, string(data))
+		}
+		time.Sleep(time.Second)
+		updated := expanding(128, processor("Decompression")) // the records no longer fit into one batch
+		updated.Version = 2
+		of.set(updated)
+		time.Sleep(time.Minute)
+		if synctest.Wait(); c.subscriptions.Load() < 2 {
+			t.Error("the dropped records were not read again at the end of the buffer interval")
+		}
+		to.expect(5<<20, smallLimit)
+	})
+}

@@ -31,8 +31,8 @@ type Batch struct {
 type Destination interface {
 	// Deliver returns when every record of the batch has arrived, but for those that it tells
 	// of. After an error nothing is known unless it is an Error that says more, and the batch
-	// comes again. If every record has arrived, their keys and data must not be used any more,
-	// because the engine reuses that memory.
+	// comes again. The server's own destinations must not use the keys and data once every record has
+	// arrived, because its source lends that memory. Records from any other source may be kept.
 	Deliver(ctx context.Context, b *Batch) ([]Failure, error)
 }
 
