@@ -74,6 +74,9 @@ func (c Calls) unary(ctx context.Context, req any, _ *grpc.UnaryServerInfo, hand
 			return r.GetError() != nil && serverError(wire.ToError(r.GetError()))
 		})
 	}
+	if a, ok := resp.(*wire.DeliveryAnswer); ok && a != nil {
+		failed = failed || anyFailed(a.Results)
+	}
 	c.Count(failed)
 	return resp, err
 }
@@ -96,13 +99,13 @@ type putStream struct {
 // SendMsg implements grpc.ServerStream.
 func (s putStream) SendMsg(m any) error {
 	if a, ok := m.(*wire.PutAnswer); ok {
-		failed := serverError(a.Err)
-		for i := range a.Results {
-			failed = failed || serverError(a.Results[i].Err)
-		}
-		s.calls.Count(failed)
+		s.calls.Count(serverError(a.Err) || anyFailed(a.Results))
 	}
 	return s.ServerStream.SendMsg(m)
+}
+
+func anyFailed(results []wire.PutResult) bool {
+	return slices.ContainsFunc(results, func(r wire.PutResult) bool { return serverError(r.Err) })
 }
 
 // callFailed does not blame the node for a call that its client has canceled. It does for one that
