@@ -1,6 +1,8 @@
 package node
 
 import (
+	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,20 +45,9 @@ func TestStreamsKeepTheirSharesWhenServicesHoldThePool(t *testing.T) {
 			t.Errorf("the cache held %d bytes and still holds %d", cached, cache.Used())
 		}
 		var open []*client.Subscription
-		for {
-			sub, err := user.Subscribe(ctx, "s", stream.ShardName(0), client.Latest())
-			if err != nil {
-				if len(open) == 0 || !strings.Contains(err.Error(), "open subscriptions and no memory") {
-					t.Fatalf("after %d subscriptions: %v", len(open), err)
-				}
-				break
-			}
-			if open = append(open, sub); len(open) == 100*16 { // 16 share the memory of one call
-				t.Fatal("subscriptions are not limited")
-			}
-		}
+		// Subscriptions take less memory if this node becomes the leader, so there may be room again later.
 		for began := time.Now(); time.Since(began) < 70*time.Second; time.Sleep(5 * time.Second) {
-			_, _ = user.Subscribe(t.Context(), "s", stream.ShardName(0), client.Latest())
+			open = subscribeUntilRefused(ctx, t, user, open)
 		}
 		if got := n.broker.Cluster().Health().Conditions(); len(got) != 1 || got[0].Kind != "memory_short" {
 			t.Errorf("after a minute of refusals, the conditions are %v", got)
@@ -92,4 +83,65 @@ func TestStreamsKeepTheirSharesWhenServicesHoldThePool(t *testing.T) {
 			t.Cleanup(sub.Close)
 		}
 	})
+}
+
+func TestAFullNodeServesItsSubscriptionsAfterItLosesLeadership(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		c := startTrio(t, func(_ int, cfg *Config) { cfg.GRPC, cfg.Heap = testnet.Listen(t), memory.Least })
+		ctx, n := testTime(t), c.nodes[0]
+		c.create(ctx, "s", 1)
+		group := c.groupWithShards(ctx)
+		lead := func(leader *Node) {
+			for !c.leads(ctx, leader, group) && ctx.Err() == nil {
+				time.Sleep(100 * time.Millisecond)
+			}
+		}
+		lead(n)
+		n.memory.Share(memory.SQL).Add(n.memory.Heap())
+		user := c.client(n.Addr().GRPC, client.WithGivenNodes(), client.WithRetry(client.RetryPolicy{Attempts: 1, Base: time.Second, Max: time.Second}))
+		open := subscribeUntilRefused(ctx, t, user, nil)
+		if len(open) < 200 {
+			t.Fatalf("the leader admits only %d subscriptions", len(open))
+		}
+		lead(c.nodes[1])
+
+		// The pause is longer than a client waits for a sign of life.
+		for _, pause := range []time.Duration{time.Second, 40 * time.Second} {
+			time.Sleep(pause)
+			if _, err := user.Put(ctx, "s", client.Record{PartitionKey: pause.String()}); err != nil {
+				t.Fatal(err)
+			}
+			put := time.Now()
+			for i, sub := range open {
+				b, err := sub.Next(ctx)
+				if err != nil {
+					t.Fatalf("subscription %d of %d: %v", i, len(open), err)
+				}
+				if got := slices.Collect(b.Records()); len(got) != 1 || got[0].PartitionKey != pause.String() {
+					t.Fatalf("subscription %d got %v", i, got)
+				}
+			}
+			if took := time.Since(put); took > 2*time.Second {
+				t.Errorf("the record took %v to reach all subscribers", took)
+			}
+		}
+	})
+}
+
+// subscribeUntilRefused appends subscriptions to the first shard of stream "s".
+func subscribeUntilRefused(ctx context.Context, t *testing.T, user *client.Client, open []*client.Subscription) []*client.Subscription {
+	t.Helper()
+	for len(open) < 100*16 { // 16 share the memory of one call
+		sub, err := user.Subscribe(ctx, "s", stream.ShardName(0), client.Latest())
+		if err != nil {
+			if len(open) == 0 || !strings.Contains(err.Error(), "open subscriptions and no memory") {
+				t.Fatalf("after %d subscriptions: %v", len(open), err)
+			}
+			return open
+		}
+		open = append(open, sub)
+	}
+	t.Fatal("subscriptions are not limited")
+	return nil
 }

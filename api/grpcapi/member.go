@@ -41,6 +41,7 @@ type member struct {
 	silent   int                      // reviews since its last message
 	rested   *time.Timer              // wakes it when its rate limit allows a read; may be nil
 	charged  bool                     // it has memory for a worker that waits
+	polled   bool                     // it has no such memory and has caught up, so it reads again at the next review
 	unswept  bool                     // it replays, and no sweep would take it
 	nextPack stream.Position          // of its next block, if a sweep has found that out
 	passed   int                      // how many passes of a sweep have gone by without it
@@ -144,7 +145,9 @@ func (m *member) serve(share int) {
 			c.bulk.add(m)
 		}
 	case localread.MustWait:
-		c.prompt.add(m)
+		if !m.polled {
+			c.prompt.add(m)
+		}
 	}
 }
 

@@ -276,7 +276,8 @@ func (c *sharedCall) checkRights() error {
 func (c *sharedCall) review() {
 	for _, m := range c.all() {
 		if !m.handed.Load() && m.sub != nil && m.hasCredit() {
-			if m.silent++; m.silent >= c.idleReviews || !m.sub.Listening() {
+			if m.silent++; m.polled || m.silent >= c.idleReviews || !m.sub.Listening() {
+				m.polled = false
 				m.wake()
 			}
 		}

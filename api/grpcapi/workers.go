@@ -115,7 +115,7 @@ func (w *worker) detach() bool {
 }
 
 // discharge gives back the memory for a worker. A member keeps it between steps as long as it needs workers,
-// so that a full node does not end a subscription that it has been serving.
+// so that a full node does not slow down a subscription that it has been serving.
 func (m *member) discharge() {
 	if m.charged {
 		m.charged = false
@@ -138,7 +138,9 @@ func (w *worker) step() error {
 		return w.open(ctx)
 	}
 	if m.waits && !w.detach() && m.sub.ReadPeer(ctx) != "" {
-		return errNoRoom
+		// Leadership has left a full node. The member was admitted, so it polls instead of waiting.
+		m.waits, m.told = false, m.told && m.silent < m.call.idleReviews
+		defer func() { m.polled = m.waits }()
 	}
 	pushes.join()
 	defer pushes.leave()
@@ -160,8 +162,7 @@ func (w *worker) step() error {
 	}
 }
 
-// open begins the subscription. One that will wait for another node gets the memory for that first, because
-// a client reports a refused start, but reconnects silently after any later refusal.
+// open begins the subscription. One that will wait for another node is refused if there is no memory for that.
 func (w *worker) open(ctx context.Context) error {
 	m := w.member
 	err := m.begin(ctx, m.start)
