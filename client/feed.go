@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -45,7 +44,7 @@ type feed struct {
 	opened  chan struct{} // closed once the call is open, or has failed
 	hangUp  context.CancelFunc
 	pending wake.Signal
-	pooled  atomic.Bool // a reader gives buffers back
+	reader  wire.EventReader // belongs to receive, except for Pooled
 
 	subs     map[uint64]*sharedSource
 	joining  int   // subscriptions that wait for opened
@@ -170,8 +169,7 @@ func (f *feed) send(ctx context.Context, call runnelv1.SubscriptionService_Subsc
 }
 
 func (f *feed) receive(call runnelv1.SubscriptionService_SubscribeShardsClient) error {
-	for message := new(wire.EventReader); ; {
-		message.Pooled = f.pooled.Load()
+	for message := &f.reader; ; {
 		if err := call.RecvMsg(message); err != nil {
 			return err
 		}
@@ -241,7 +239,7 @@ func (s *sharedSource) grant(bytes int) error {
 
 func (s *sharedSource) receive(m *message) error {
 	if m.borrows {
-		s.feed.pooled.Store(true)
+		s.feed.reader.Pooled.Store(true)
 	}
 	e, err := s.take()
 	if err != nil {

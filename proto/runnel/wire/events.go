@@ -3,6 +3,7 @@ package wire
 import (
 	"encoding/binary"
 	"io"
+	"sync/atomic"
 
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -102,7 +103,8 @@ func (e *EventWriter) encode() mem.BufferSlice {
 // whose reader stalls does not keep the events of others in memory.
 type EventReader struct {
 	// Pooled puts large events into buffers that the caller may give back to package bufpool.
-	Pooled bool
+	// It may be set while the caller waits for a message.
+	Pooled atomic.Bool
 	Events []Event
 }
 
@@ -130,7 +132,7 @@ func (e *EventReader) decode(data mem.BufferSlice) error {
 			return errMalformed
 		}
 		var event Event
-		if e.Pooled && size >= leastPooled {
+		if e.Pooled.Load() && size >= leastPooled {
 			event.Buffer = bufpool.Pool{}.Get(int(size))
 			event.Encoded = *event.Buffer
 		} else {

@@ -27,7 +27,8 @@ func someEvents() *runnelv1.SubscribeShardsResponse {
 
 // readEvents decodes a message with EventReader.
 func readEvents(data mem.BufferSlice, pooled bool) (*runnelv1.SubscribeShardsResponse, error) {
-	r, all := EventReader{Pooled: pooled}, &runnelv1.SubscribeShardsResponse{}
+	r, all := EventReader{}, &runnelv1.SubscribeShardsResponse{}
+	r.Pooled.Store(pooled)
 	if err := Codec().Unmarshal(data, &r); err != nil {
 		return nil, err
 	}
