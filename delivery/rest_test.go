@@ -3,7 +3,6 @@ package delivery
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -35,13 +34,13 @@ func TestIdleStreamsHaveNoReadersAndNoGoroutines(t *testing.T) {
 			streams, clusters = append(streams, one), append(clusters, newMemoryCluster(t, 1))
 			all.of[one.From] = clusters[i]
 		}
-		before := runtime.NumGoroutine()
+		before := countGoroutines()
 		_, _, stop := start(all, s, 0, streams...)
 		defer stop()
 		for round := range 3 {
 			time.Sleep(time.Minute)
 			synctest.Wait()
-			if more := runtime.NumGoroutine() - before; more > count/4 {
+			if more := countGoroutines() - before; more > count/4 {
 				t.Errorf("round %d: %d goroutines for %d idle delivery streams", round, more, count)
 			}
 			for _, c := range clusters {

@@ -79,7 +79,7 @@ func TestDeliveryStreamsOfOtherNodesCostNothing(t *testing.T) {
 		for i := range streams {
 			streams[i].ID = uint64(i)
 		}
-		before := runtime.NumGoroutine()
+		before := countGoroutines()
 		n := startRosterNode(t, streams...)
 		n.wantDormant()
 		n.set(&n.paused, true)
@@ -87,7 +87,7 @@ func TestDeliveryStreamsOfOtherNodesCostNothing(t *testing.T) {
 		if err := n.engine.AwaitPause(t.Context(), 7); err != nil || n.engine.Status()[7].Paused == "" {
 			t.Errorf("the pause is not confirmed: %v", err)
 		}
-		if more := runtime.NumGoroutine() - before; more > 10 || n.heartbeats.Load() > 0 {
+		if more := countGoroutines() - before; more > 10 || n.heartbeats.Load() > 0 {
 			t.Errorf("%d goroutines and %d heartbeats", more, n.heartbeats.Load())
 		}
 	})
@@ -119,4 +119,10 @@ func TestNodeIsAMemberWhileItRetriesDeadLetters(t *testing.T) {
 		time.Sleep(session)
 		n.wantDormant()
 	})
+}
+
+// countGoroutines stops the world to count. runtime.NumGoroutine does not, and can be 32 too high while goroutines exit.
+func countGoroutines() int {
+	n, _ := runtime.GoroutineProfile(make([]runtime.StackRecord, 1))
+	return n
 }
