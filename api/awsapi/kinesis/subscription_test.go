@@ -177,7 +177,7 @@ func TestSubscribersOfABusyNodeHearOnTicks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		const every, events = 100 * time.Microsecond, 300
+		const every, events = 100 * time.Microsecond, 800
 		steps := slices.Repeat([]step{{after: every, event: broker.SubscriptionEvent{Shard: res.Shard, Blocks: res.Blocks}}}, events)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -189,7 +189,7 @@ func TestSubscribersOfABusyNodeHearOnTicks(t *testing.T) {
 			}
 		}
 		// The first events fit the node's budget.
-		if len(waits) == 0 || waits[0] < 200*every || slices.ContainsFunc(waits, func(at time.Duration) bool { return at%pace.Tick != 0 }) {
+		if len(waits) == 0 || waits[0] < 600*every || slices.ContainsFunc(waits, func(at time.Duration) bool { return at%pace.Tick != 0 }) {
 			t.Errorf("the subscriber waited until %v", waits)
 		}
 	})

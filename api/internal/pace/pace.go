@@ -19,7 +19,7 @@ const (
 
 	// Above busyRate messages per second and core, averaged over busyWindow, subscriptions send only at
 	// multiples of Tick. They then wake together, and share system calls if they share a connection.
-	busyRate   = 2000
+	busyRate   = 4000
 	busyWindow = 100 * time.Millisecond
 	// Tick is the most that this adds to a record's latency.
 	Tick = 20 * time.Millisecond

@@ -58,12 +58,13 @@ func send(p *Pace, start time.Time, every time.Duration) (sent int, longest time
 func TestOnlyABusyNodeSendsOnTicks(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	p := New(now, 2)
-	const light = 62500 * time.Microsecond // 3,200 messages per second
-	if sent, longest := send(p, now, light); sent != 3200 || longest != 0 {
+	const light = 40 * time.Millisecond // 5,000 messages per second
+	if sent, longest := send(p, now, light); sent != 5000 || longest != 0 {
 		t.Errorf("at a light load, %d messages were sent and one waited for %v", sent, longest)
 	}
 	now = now.Add(time.Second)
-	if sent, longest := send(p, now, time.Millisecond); sent > 200*int(time.Second/Tick+3) || longest > Tick {
+	const savedUp = 2 * busyRate / int(time.Second/busyWindow)
+	if sent, longest := send(p, now, time.Millisecond); sent > savedUp+200*int(time.Second/Tick+1) || longest > Tick {
 		t.Errorf("at a heavy load, %d messages were sent and one waited for %v", sent, longest)
 	}
 	now = now.Add(time.Second + busyWindow)
