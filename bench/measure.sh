@@ -11,7 +11,7 @@ source .ci/env
 # Each function that has a name in this list is one benchmark.
 all=(
 	streams json_puts usual delayed baseline
-	kinesalite parquet replay replay_cold replay_large replay_tiered latency growth idle failover
+	kinesalite delivery fanout replay_peers replay replay_cold replay_large replay_tiered latency growth idle failover
 	key_value tables buckets sql sql_latency sql_scaling queries trino sensors partitions queues functions jobs video mirrors
 	million_partitions stacks start client console repair generator codecs drills
 )
@@ -30,7 +30,9 @@ baseline() {
 }
 
 kinesalite() { peers -only put-records -rounds 3 -warm 1s -length 4s -fill 700; }
-parquet() { peers -only rows -rounds 3 -warm 1s -length 4s; }
+delivery() { peers_and_baseline -only files,rows -rounds 5 -warm 1s -length 4s -systems "Runnel, 1 node;Benthos;Baseline, 1 node"; }
+fanout() { read_peers -only fanout,fanout-latency,fanout-light; }
+replay_peers() { read_peers -only replay-json,replay-json-1000,replay,replay-1000; }
 replay() { onenode -only replay; }
 replay_cold() { onenode -only replay -cold; }
 replay_large() { onenode -only replay -cold -scale 10 -rounds 1; }
@@ -118,6 +120,11 @@ peers() {
 	bench/peers/install.sh
 	go -C bench/peers build -o "$PWD/bin/peers/peers" .
 	.ci/isolated bin/peers/peers -results "$attempt.json" -markdown "$attempt.md" "$@"
+}
+
+read_peers() {
+	peers -rounds 3 -warm 1s -length 4s -fill 700 "$@" \
+		-systems "Runnel, 3 nodes;Runnel, 3 nodes, producer;Kafka, defaults;JetStream, defaults;Runnel, 1 node"
 }
 
 # The release that the targets in bench/peers/targets.go call the baseline.
