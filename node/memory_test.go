@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -88,7 +90,18 @@ func TestStreamsKeepTheirSharesWhenServicesHoldThePool(t *testing.T) {
 func TestAFullNodeServesItsSubscriptionsAfterItLosesLeadership(t *testing.T) {
 	t.Parallel()
 	testnet.Simulate(t, func(t *testing.T) {
-		c := startTrio(t, func(_ int, cfg *Config) { cfg.GRPC, cfg.Heap = testnet.Listen(t), memory.Least })
+		var hang atomic.Bool
+		c := startTrio(t, func(i int, cfg *Config) {
+			if cfg.GRPC, cfg.Heap = testnet.Listen(t), memory.Least; i == 0 {
+				cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+					conn, err := testnet.Dialer(t)(ctx, addr)
+					if err != nil {
+						return nil, err
+					}
+					return hangingConn{conn, &hang}, nil
+				}
+			}
+		})
 		ctx, n := testTime(t), c.nodes[0]
 		c.create(ctx, "s", 1)
 		group := c.groupWithShards(ctx)
@@ -126,7 +139,33 @@ func TestAFullNodeServesItsSubscriptionsAfterItLosesLeadership(t *testing.T) {
 				t.Errorf("the record took %v to reach all subscribers", took)
 			}
 		}
+
+		// Polls that hang must not delay the other work of their call, such as the answer to a start.
+		open[len(open)-1].Close()
+		time.Sleep(time.Second)
+		hang.Store(true)
+		defer hang.Store(false)
+		time.Sleep(700 * time.Millisecond)
+		soon, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		defer cancel()
+		if _, err := user.Subscribe(soon, "invalid name", stream.ShardName(0), client.Latest()); stream.CodeOf(err) != stream.CodeValidation {
+			t.Errorf("a start beside hanging polls: %v", err)
+		}
 	})
+}
+
+// hangingConn holds back what it receives while hang is set.
+type hangingConn struct {
+	net.Conn
+	hang *atomic.Bool
+}
+
+func (c hangingConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	for c.hang.Load() {
+		time.Sleep(10 * time.Millisecond)
+	}
+	return n, err
 }
 
 // subscribeUntilRefused appends subscriptions to the first shard of stream "s".

@@ -37,14 +37,15 @@ type member struct {
 	// These belong to the member's holder, which is the loop unless handed is set.
 	pusher[*broker.Subscription]
 
-	start    *runnelv1.SubscribeStart // nil once it has begun
-	silent   int                      // reviews since its last message
-	rested   *time.Timer              // wakes it when its rate limit allows a read; may be nil
-	charged  bool                     // it has memory for a worker that waits
-	polled   bool                     // it has no such memory and has caught up, so it reads again at the next review
-	unswept  bool                     // it replays, and no sweep would take it
-	nextPack stream.Position          // of its next block, if a sweep has found that out
-	passed   int                      // how many passes of a sweep have gone by without it
+	start     *runnelv1.SubscribeStart // nil once it has begun
+	silent    int                      // reviews since its last message
+	rested    *time.Timer              // wakes it when its rate limit allows a read; may be nil
+	charged   bool                     // it has memory for a worker that waits
+	pollsFrom string                   // the node that it polls for lack of that memory, or ""
+	polled    bool                     // its poll has caught up, so it reads again at the next review
+	unswept   bool                     // it replays, and no sweep would take it
+	nextPack  stream.Position          // of its next block, if a sweep has found that out
+	passed    int                      // how many passes of a sweep have gone by without it
 
 	// Only the loop uses these.
 	counted, removed bool
@@ -124,7 +125,7 @@ func (m *member) serve(share int) {
 	}
 	event, outcome := m.sub.TryNext(int(min(m.credit.Left(), uint64(share))))
 	if outcome != localread.MustWait {
-		m.waits = false
+		m.waits, m.pollsFrom = false, ""
 		m.discharge()
 	}
 	m.unswept = false
@@ -146,7 +147,7 @@ func (m *member) serve(share int) {
 		}
 	case localread.MustWait:
 		if !m.polled {
-			c.prompt.add(m)
+			c.queueFor(m.pollsFrom).add(m)
 		}
 	}
 }

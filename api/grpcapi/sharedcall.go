@@ -75,7 +75,8 @@ type sharedCall struct {
 	// Only the loop uses these.
 	streams     map[string]int // how many members each stream has
 	sweeps      map[sweepKey]*sweep
-	idleReviews int // after so many without a message, a member sends an empty one
+	polls       map[string]*workQueue // by the node that is polled
+	idleReviews int                   // after so many without a message, a member sends an empty one
 }
 
 // SubscribeShards implements runnelv1.SubscriptionServiceServer.
@@ -88,7 +89,7 @@ func (s *subscriptionService) SubscribeShards(gs runnelv1.SubscriptionService_Su
 	defer records.pushes.leave()
 	c := &sharedCall{
 		service: s, ctx: ctx, end: end, out: outbox{memory: records.pushes, end: end, filled: wake.New()}, signal: wake.New(),
-		members: map[uint64]*member{}, streams: map[string]int{}, sweeps: map[sweepKey]*sweep{},
+		members: map[uint64]*member{}, streams: map[string]int{}, sweeps: map[sweepKey]*sweep{}, polls: map[string]*workQueue{},
 	}
 	c.prompt = workQueue{call: c, slots: promptSlots, patience: promptPatience}
 	c.bulk = workQueue{call: c, slots: bulkSlots, patience: bulkPatience}
@@ -312,6 +313,9 @@ func (c *sharedCall) close() {
 	c.end(nil)
 	c.prompt.close()
 	c.bulk.close()
+	for _, q := range c.polls {
+		q.close()
+	}
 	released := make(chan struct{})
 	go func() {
 		defer close(released)

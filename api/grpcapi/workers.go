@@ -16,6 +16,8 @@ const (
 	// counted and frees its slot, so that members which wait for a hung node or store delay no others.
 	promptSlots, promptPatience = 16, 20 * time.Millisecond
 	bulkSlots, bulkPatience     = 16, 250 * time.Millisecond
+	// Members that poll have no memory to leave their slots, so each node that they poll has slots of its own.
+	pollSlots = 8
 )
 
 // workQueue gives members a goroutine each, for a step that may block. It is safe for concurrent use.
@@ -27,6 +29,17 @@ type workQueue struct {
 	slots   int // that are free
 	waiting []*member
 	closed  bool
+}
+
+// queueFor returns the queue of the members that poll a node, or the prompt one for "". Only the loop calls it.
+func (c *sharedCall) queueFor(peer string) *workQueue {
+	if peer == "" {
+		return &c.prompt
+	}
+	if c.polls[peer] == nil {
+		c.polls[peer] = &workQueue{call: c, slots: pollSlots, patience: promptPatience}
+	}
+	return c.polls[peer]
 }
 
 // add takes a member from its holder.
@@ -137,10 +150,17 @@ func (w *worker) step() error {
 	if m.sub == nil {
 		return w.open(ctx)
 	}
-	if m.waits && !w.detach() && m.sub.ReadPeer(ctx) != "" {
-		// Leadership has left a full node. The member was admitted, so it polls instead of waiting.
-		m.waits, m.told = false, m.told && m.silent < m.call.idleReviews
-		defer func() { m.polled = m.waits }()
+	if m.waits && !w.detach() {
+		switch peer := m.sub.ReadPeer(ctx); {
+		case peer != m.pollsFrom:
+			m.pollsFrom = peer // the loop puts it into that node's queue
+			return nil
+		case peer != "":
+			// Leadership has left a full node. The member was admitted, so it polls instead of waiting. It
+			// also reports empty polls, because reviews do not count its time in the queue as silence.
+			m.waits, m.told = false, false
+			defer func() { m.polled = m.waits }()
+		}
 	}
 	pushes.join()
 	defer pushes.leave()
