@@ -49,6 +49,9 @@ func (s *scenario) damage(t *testing.T) {
 			name, good = candidate, data
 		}
 	}
+	if name == "" {
+		t.Fatal("no object holds the stream's first record")
+	}
 	flipped := bytes.Clone(good)
 	flipped[bytes.Index(good, first)+100] ^= 1
 	backups := t.TempDir()

@@ -73,6 +73,10 @@ func TestTieredStorage(t *testing.T) {
 func (s *scenario) upload(t *testing.T) {
 	s.orders, s.secrets = s.create(t, "orders", "us-east-1", 6), s.create(t, "secrets", "eu-west-1", 2)
 	s.fragile, s.unread = s.create(t, "fragile", "us-east-1", 1), s.create(t, "unread", "us-east-1", 1)
+	// The large blocks of a single shard would be compressed, and later steps count and search the stored bytes.
+	for _, h := range []*history{s.fragile, s.unread} {
+		s.must(t, "stream", "update", h.name, "--compression", "none")
+	}
 	api := s.kinesis(s.secrets.region)
 	testenv.Within(t, timeout, "the stream is encrypted", func() error {
 		out, err := api.DescribeStreamSummary(t.Context(), &kinesis.DescribeStreamSummaryInput{StreamName: &s.secrets.name})
