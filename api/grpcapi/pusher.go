@@ -99,7 +99,7 @@ func (p *pusher[S]) begin(ctx context.Context, start *runnelv1.SubscribeStart) e
 	return nil
 }
 
-// announce tells the client where the subscription starts.
+// announce sends the client the subscription's starting position.
 func (p *pusher[S]) announce() error {
 	begins := p.sub.Idle()
 	return p.out.Send(&runnelv1.SubscribeResponse{Response: &runnelv1.SubscribeResponse_Started{

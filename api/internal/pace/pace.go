@@ -11,10 +11,9 @@ const (
 	// SmallMessage is the size of the largest message that is paced.
 	SmallMessage = 32 << 10
 
-	// turn is the time that each message reserves. With hundreds of subscribers, each hears of new records
-	// some milliseconds apart.
+	// turn is the time that each message reserves, which limits a node to 20,000 small messages per second.
 	turn = 50 * time.Microsecond
-	// savedTurns is how much of that time may be saved up, so that nobody waits after a pause.
+	// savedTurns allows a burst of 100 messages without delay after an idle period.
 	savedTurns = 100 * turn
 
 	// Above busyRate messages per second and core, averaged over busyWindow, subscriptions send only at
@@ -25,7 +24,7 @@ const (
 	Tick = 20 * time.Millisecond
 )
 
-// Pace tells subscriptions when to send. It is safe for concurrent use.
+// Pace schedules the next small message of each subscription. It is safe for concurrent use.
 type Pace struct {
 	begun time.Time
 	cost  time.Duration // of a message at busyRate

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// A few subscriptions never wait. Of many, each waits for its turn, and none for longer
-// than that of all.
+// A small burst is not delayed. With many subscriptions, each waits at most one turn per subscription.
 func TestPace(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	p := New(now, 64)
