@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -86,15 +88,16 @@ func (p *Peers) retire(old *peer) {
 // Close ends what is under way.
 func (p *Peers) Close() error {
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.closed = true
-	var errs []error
-	for _, one := range p.peers {
-		errs = append(errs, one.close())
-	}
+	all := slices.Collect(maps.Values(p.peers))
 	for old, timer := range p.retired {
 		timer.Stop()
-		errs = append(errs, old.close())
+		all = append(all, old)
+	}
+	p.mu.Unlock() // closing a peer waits for its goroutines, and calls must not wait for that
+	var errs []error
+	for _, one := range all {
+		errs = append(errs, one.close())
 	}
 	return errors.Join(errs...)
 }

@@ -76,6 +76,8 @@ type Peers struct {
 	watcher atomic.Pointer[watcher] // nil until Watch is called
 	tunnels atomic.Int32            // that this node relays
 
+	// Every call from or to another node locks mu, so no connection is closed while it is held: that waits
+	// for the network.
 	mu      sync.Mutex
 	links   map[string]*link
 	learned map[string]learned
@@ -192,8 +194,14 @@ func (p *Peers) direct(node string) (*route, error) {
 // routes returns the direct route to a node's current address, and the relayed one or nil.
 func (p *Peers) routes(node string) (direct, relayed *route, err error) {
 	metadata := p.cfg.Address(node)
+	var replaced *route
 	p.mu.Lock()
-	defer p.mu.Unlock()
+	defer func() {
+		p.mu.Unlock()
+		if replaced != nil {
+			p.closeRoute(replaced)
+		}
+	}()
 	if p.ctx.Err() != nil {
 		return nil, nil, errClosed
 	}
@@ -202,14 +210,11 @@ func (p *Peers) routes(node string) (direct, relayed *route, err error) {
 		return nil, nil, fmt.Errorf("the address of node %s is unknown", node)
 	}
 	l := p.link(node)
-	if old := l.direct; old == nil || old.addr != addr {
+	if l.direct == nil || l.direct.addr != addr {
 		if direct, err = p.newRoute(node, addr, "", p.cfg.Dial); err != nil {
 			return nil, nil, err
 		}
-		l.direct = direct
-		if old != nil {
-			p.closeRoute(old)
-		}
+		replaced, l.direct = l.direct, direct
 	}
 	return l.direct, l.relayed, nil
 }
@@ -276,19 +281,21 @@ func (p *Peers) ServerOptions() []grpc.ServerOption {
 // have returned.
 func (p *Peers) Close() error {
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.cancel()
-	var errs []error
-	for node, l := range p.links {
-		for _, r := range []*route{l.relayed, l.direct} {
-			if r == nil {
-				continue
-			}
-			if err := r.Close(); err != nil {
-				errs = append(errs, fmt.Errorf("close the connection to node %s: %w", node, err))
-			}
-		}
+	var routes []*route
+	for _, l := range p.links {
+		routes = append(routes, l.relayed, l.direct)
 	}
 	clear(p.links)
+	p.mu.Unlock()
+	var errs []error
+	for _, r := range routes {
+		if r == nil {
+			continue
+		}
+		if err := r.Close(); err != nil {
+			errs = append(errs, fmt.Errorf("close the connection to node %s: %w", r.to, err))
+		}
+	}
 	return errors.Join(errs...)
 }
