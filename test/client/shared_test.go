@@ -97,6 +97,11 @@ func TestAWideStreamGathersOnOneConnection(t *testing.T) {
 			}))
 		const shards = 100
 		testcluster.Create(t, c, "s", shards)
+		// Other calls take turns on the connections too, so the client connects and learns the leaders first.
+		for range 4 {
+			putInto(t, c, 0, shards, nil)
+			time.Sleep(100 * time.Millisecond)
+		}
 		for i := range uint32(shards) {
 			sub, err := c.Subscribe(t.Context(), "s", stream.ShardName(i), client.Latest())
 			must(t, err)
