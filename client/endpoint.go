@@ -110,16 +110,6 @@ func (l *lane) ready() bool {
 	return state == connectivity.Ready && !l.watchdog.avoided.Load()
 }
 
-// retire closes the endpoint if no put is under way over it, and tells whether it did. Who
-// reads through it goes on elsewhere.
-func (e *endpoint) retire() bool {
-	if !e.closeIdle() {
-		return false
-	}
-	_ = e.close() // nobody puts anything
-	return true
-}
-
 // closeIdle closes all lanes or, if somebody waits for one of them, none.
 func (e *endpoint) closeIdle() bool {
 	for _, l := range e.lanes {

@@ -248,8 +248,14 @@ func (r *routing) notTold(asked *endpoint, names []string, err error) (news bool
 // endpoints, in order; nil for one that has none.
 func (r *routing) meet(resp *runnelv1.GetTopologyResponse) []*endpoint {
 	nodes := resp.GetNodes()
+	var retired []*endpoint
 	r.mu.Lock()
-	defer r.mu.Unlock()
+	defer func() {
+		r.mu.Unlock() // first, because closing a connection waits for the network
+		for _, e := range retired {
+			_ = e.close() // no put uses it, and readers resume elsewhere
+		}
+	}()
 	out := make([]*endpoint, len(nodes))
 	if r.closed {
 		return out
@@ -274,8 +280,9 @@ func (r *routing) meet(resp *runnelv1.GetTopologyResponse) []*endpoint {
 		}
 	}
 	for addr, e := range gone {
-		if e.retire() {
+		if e.closeIdle() {
 			delete(r.members, addr)
+			retired = append(retired, e)
 		}
 	}
 	return out

@@ -262,12 +262,13 @@ func TestBusyNodesKeepAllConnections(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { _ = e.close() })
 	e.lanes[1].manys = []*call{{}}
-	if e.retire() || e.lanes[0].closed {
+	if e.closeIdle() || e.lanes[0].closed {
 		t.Error("a connection was closed beside one that is busy")
 	}
 	e.lanes[1].manys = nil
-	if !e.retire() || !e.lanes[0].closed || !e.lanes[1].closed {
+	if !e.closeIdle() || !e.lanes[0].closed || !e.lanes[1].closed {
 		t.Error("an idle node is not let go")
 	}
 }

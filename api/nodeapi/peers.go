@@ -94,7 +94,7 @@ func (p *Peers) Close() error {
 		timer.Stop()
 		all = append(all, old)
 	}
-	p.mu.Unlock() // closing a peer waits for its goroutines, and calls must not wait for that
+	p.mu.Unlock() // first, because closing a peer waits for its goroutines
 	var errs []error
 	for _, one := range all {
 		errs = append(errs, one.close())

@@ -97,7 +97,8 @@ func TestAWideStreamGathersOnOneConnection(t *testing.T) {
 			}))
 		const shards = 100
 		testcluster.Create(t, c, "s", shards)
-		// Other calls take turns on the connections too, so the client connects and learns the leaders first.
+		// A background topology lookup also takes a turn on the connections. Use all four, and let the
+		// lookups finish before subscribing.
 		for range 4 {
 			putInto(t, c, 0, shards, nil)
 			time.Sleep(100 * time.Millisecond)

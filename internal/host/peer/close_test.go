@@ -8,18 +8,16 @@ import (
 	"time"
 )
 
-// lingeringConn returns from a failed read only when the test lets it, so closing it takes that long.
+// lingeringConn blocks a failed Read in linger. ClientConn.Close waits for that Read, so it blocks too.
 type lingeringConn struct {
 	net.Conn
-	closing func()
-	release <-chan struct{}
+	linger func()
 }
 
 func (c lingeringConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if err != nil {
-		c.closing()
-		<-c.release
+		c.linger()
 	}
 	return n, err
 }
@@ -36,14 +34,20 @@ func TestANodeAnswersWhileItClosesAConnection(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := setup{cluster: ours, members: map[string]string{nodeA: "", nodeB: ""}}
 			a, b := start(t, nodeA, s), start(t, nodeB, s)
-			closing, release := make(chan struct{}), make(chan struct{})
+			closing, released := make(chan struct{}), make(chan struct{})
+			release := sync.OnceFunc(func() { close(released) })
+			defer release()
+			linger := sync.OnceFunc(func() {
+				close(closing)
+				<-released
+			})
 			dial := a.cfg.Dial
 			a.cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 				c, err := dial(ctx, addr)
 				if err != nil {
 					return nil, err
 				}
-				return lingeringConn{c, sync.OnceFunc(func() { close(closing) }), release}, nil
+				return lingeringConn{c, linger}, nil
 			}
 			if _, err := ask(t, conn(t, a, b), whoCall); err != nil {
 				t.Fatal(err)
@@ -58,7 +62,7 @@ func TestANodeAnswersWhileItClosesAConnection(t *testing.T) {
 			if caller, err := ask(t, conn(t, b, a), whoCall); err != nil || caller != nodeB {
 				t.Errorf("a call to the node: %q, %v", caller, err)
 			}
-			close(release)
+			release()
 			if err := <-closed; err != nil {
 				t.Error(err)
 			}

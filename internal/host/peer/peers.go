@@ -76,8 +76,8 @@ type Peers struct {
 	watcher atomic.Pointer[watcher] // nil until Watch is called
 	tunnels atomic.Int32            // that this node relays
 
-	// Every call from or to another node locks mu, so no connection is closed while it is held: that waits
-	// for the network.
+	// Every call to or from another node locks mu. Do not close a route while holding it, because that
+	// waits for the network.
 	mu      sync.Mutex
 	links   map[string]*link
 	learned map[string]learned
