@@ -18,9 +18,17 @@ func VerifyLeader(ctx context.Context, g *raftlog.Group) error {
 	ctx, cancel := context.WithTimeout(ctx, OperationTimeout)
 	defer cancel()
 	if err := g.ConfirmLeader(ctx); err != nil {
-		return stream.Wrap(stream.CodeUnavailable, err, "this node is not the group's leader")
+		return unconfirmed(g, err)
 	}
 	return nil
+}
+
+// unconfirmed returns the error for a read that g could not confirm.
+func unconfirmed(g *raftlog.Group, err error) error {
+	if leads, _ := g.Leadership(); leads && errors.Is(err, context.DeadlineExceeded) {
+		return stream.Wrap(stream.CodeUnavailable, err, "the group's leader could not confirm in time that its state is current")
+	}
+	return stream.Wrap(stream.CodeUnavailable, err, "this node is not the group's leader")
 }
 
 // ProposeMetadata appends a command to the metadata log and returns its result. It must run on the

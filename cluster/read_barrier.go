@@ -113,12 +113,16 @@ func (r *indexRounds) take() *indexRound {
 // appliedPollInterval is how often a wait for the metadata checks the applied index.
 const appliedPollInterval = 5 * time.Millisecond
 
-// ReadIndex verifies that this node leads the metadata group and returns its applied index.
+// ReadIndex verifies that this node leads the metadata group and returns the index of the last committed
+// change. Pass it to WaitApplied before reading, on this node too.
 func (c *Cluster) ReadIndex(ctx context.Context) (uint64, error) {
-	if err := VerifyLeader(ctx, c.metaGroup()); err != nil {
-		return 0, err
+	ctx, cancel := context.WithTimeout(ctx, OperationTimeout)
+	defer cancel()
+	index, err := c.metaGroup().ReadIndex(ctx)
+	if err != nil {
+		return 0, unconfirmed(c.metaGroup(), err)
 	}
-	return c.metaGroup().Applied(), nil
+	return index, nil
 }
 
 // WaitApplied waits for this node to apply the metadata up to index. That can take an election, if the

@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -91,6 +92,20 @@ func (b *backlog) full() bool {
 	defer b.mu.Unlock()
 	b.settle()
 	return b.bytes > maxUnapplied
+}
+
+// lastUnapplied returns the index of the last committed entry that the state machine has yet to apply, or 0.
+// It skips the library's no-op and barrier entries, which have no data and never reach the state machine.
+func (b *backlog) lastUnapplied() uint64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.settle()
+	for _, e := range slices.Backward(b.entries[:b.ready]) {
+		if e.bytes > 0 {
+			return e.index
+		}
+	}
+	return 0
 }
 
 func (b *backlog) settle() {

@@ -66,3 +66,21 @@ func TestBacklog(t *testing.T) {
 		t.Errorf("%d bytes, %d of %d entries wait", b.bytes, b.ready, len(b.entries))
 	}
 }
+
+func TestLastUnappliedSkipsEntriesWithoutData(t *testing.T) {
+	var committed, applied uint64
+	b := &backlog{committed: func() uint64 { return committed }, applied: func() uint64 { return applied }}
+	b.count([]*raft.Log{
+		{Index: 1, Type: raft.LogCommand, Data: []byte("c")},
+		{Index: 2, Type: raft.LogNoop},
+		{Index: 3, Type: raft.LogConfiguration, Data: []byte("m")},
+		{Index: 4, Type: raft.LogBarrier},
+		{Index: 5, Type: raft.LogCommand, Data: []byte("c")},
+	})
+	for _, step := range []struct{ committed, applied, want uint64 }{{0, 0, 0}, {2, 0, 1}, {4, 0, 3}, {4, 3, 0}, {5, 3, 5}, {5, 5, 0}} {
+		committed, applied = step.committed, step.applied
+		if got := b.lastUnapplied(); got != step.want {
+			t.Errorf("%+v: got %d", step, got)
+		}
+	}
+}

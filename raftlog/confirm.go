@@ -15,7 +15,41 @@ const eagerVerifications = 8
 // any successful response towards a verification, even one to a request that was sent before it,
 // and another leader may have been elected since that response was given. ConfirmLeader therefore
 // verifies again until a quorum has accepted requests that were sent after the call.
+//
+// For the metadata group, it also waits until this node has applied the read index; see ReadIndex.
 func (g *Group) ConfirmLeader(ctx context.Context) error {
+	index, err := g.ReadIndex(ctx)
+	if err != nil || g.id != MetadataGroup {
+		return err
+	}
+	for g.Applied() < index {
+		if !retry.Sleep(ctx, time.Millisecond) {
+			return ctx.Err()
+		}
+		if err := g.refusal(); err != nil {
+			return err
+		}
+		if leads, _ := g.Leadership(); !leads {
+			return ErrNotLeader
+		}
+	}
+	return nil
+}
+
+// ReadIndex confirms leadership as ConfirmLeader does, and returns the index that a replica must apply
+// before a linearizable read. It can be above Applied, because a follower can apply an entry, and show
+// its effect to a client, before the leader does. ReadIndex does not wait for that entry, so a leader
+// with a stalled store does not hold up reads on other nodes.
+func (g *Group) ReadIndex(ctx context.Context) (uint64, error) {
+	if err := g.confirm(ctx); err != nil {
+		return 0, err
+	}
+	// The backlog lacks the entries from before a restart, but this term's barrier has applied them.
+	unapplied := g.backlog.lastUnapplied() // before Applied, which covers an entry that is applied meanwhile
+	return max(unapplied, g.Applied()), nil
+}
+
+func (g *Group) confirm(ctx context.Context) error {
 	leads, term := g.Leadership()
 	if !leads {
 		return ErrNotLeader
