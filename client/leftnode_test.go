@@ -7,21 +7,9 @@ import (
 	"testing"
 
 	"google.golang.org/grpc"
+
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
-
-// lingeringConn blocks a failed Read in linger. ClientConn.Close waits for that Read, so it blocks too.
-type lingeringConn struct {
-	net.Conn
-	linger func()
-}
-
-func (c lingeringConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	if err != nil {
-		c.linger()
-	}
-	return n, err
-}
 
 func TestPutsDoNotWaitForTheConnectionOfANodeThatLeft(t *testing.T) {
 	f := newFleet(t, 3)
@@ -37,7 +25,7 @@ func TestPutsDoNotWaitForTheConnectionOfANodeThatLeft(t *testing.T) {
 		if err != nil || addr != leaves {
 			return conn, err
 		}
-		return lingeringConn{conn, linger}, nil
+		return testenv.Lingering(conn, linger), nil
 	})))
 	f.until(c, func(shard int, addr string) bool { return addr == f.addrs[shard] })
 	f.mu.Lock()

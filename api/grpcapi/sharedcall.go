@@ -91,8 +91,8 @@ func (s *subscriptionService) SubscribeShards(gs runnelv1.SubscriptionService_Su
 		service: s, ctx: ctx, end: end, out: outbox{memory: records.pushes, end: end, filled: wake.New()}, signal: wake.New(),
 		members: map[uint64]*member{}, streams: map[string]int{}, sweeps: map[sweepKey]*sweep{}, polls: map[string]*workQueue{},
 	}
-	c.prompt = workQueue{call: c, slots: promptSlots, patience: promptPatience}
-	c.bulk = workQueue{call: c, slots: bulkSlots, patience: bulkPatience}
+	c.prompt = workQueue{call: c, slots: promptSlots, timeout: promptTimeout}
+	c.bulk = workQueue{call: c, slots: bulkSlots, timeout: bulkTimeout}
 	go func() {
 		if err := c.receive(gs); err != nil {
 			end(err)

@@ -25,8 +25,8 @@ const (
 	// A member's read costs about as much as leastSaved reads of a file. If the window saves less for two rounds
 	// of all members, they take turns with workers for unfitFor, and read their blocks one by one.
 	leastSaved, unfitFor = 12, 10 * time.Second
-	// windowPatience is how long a pass waits for memory before it hands its members to workers.
-	windowPatience = 200 * time.Millisecond
+	// windowTimeout is how long a pass waits for memory before it hands its members to workers.
+	windowTimeout = 200 * time.Millisecond
 	// sweepFlush is how many bytes a sweep gathers for a message.
 	sweepFlush = 128 << 10
 )
@@ -147,7 +147,7 @@ func (s *sweep) pass(w *localread.Window, members []*member) (staying []*member)
 	defer end(nil)
 	l, room := s.reserve(end)
 	// Another sweep may hold more than its part until the end of its pass.
-	for began := time.Now(); l == nil && time.Since(began) < windowPatience && retry.Sleep(ctx, windowPatience/20); {
+	for began := time.Now(); l == nil && time.Since(began) < windowTimeout && retry.Sleep(ctx, windowTimeout/20); {
 		l, room = s.reserve(end)
 	}
 	if l == nil {

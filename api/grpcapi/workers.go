@@ -12,18 +12,18 @@ const (
 	// workerBytes is what a worker holds while it waits, mostly in its stack.
 	workerBytes = 24 << 10
 
-	// A call has this many workers whose memory is not counted. One that takes longer than its patience is
+	// A call has this many workers whose memory is not counted. One that takes longer than its timeout is
 	// counted and frees its slot, so that members which wait for a hung node or store delay no others.
-	promptSlots, promptPatience = 16, 20 * time.Millisecond
-	bulkSlots, bulkPatience     = 16, 250 * time.Millisecond
+	promptSlots, promptTimeout = 16, 20 * time.Millisecond
+	bulkSlots, bulkTimeout     = 16, 250 * time.Millisecond
 	// Members that poll have no memory to leave their slots, so each node that they poll has slots of its own.
 	pollSlots = 8
 )
 
 // workQueue gives members a goroutine each, for a step that may block. It is safe for concurrent use.
 type workQueue struct {
-	call     *sharedCall
-	patience time.Duration
+	call    *sharedCall
+	timeout time.Duration
 
 	mu      sync.Mutex
 	slots   int // that are free
@@ -37,7 +37,7 @@ func (c *sharedCall) queueFor(peer string) *workQueue {
 		return &c.prompt
 	}
 	if c.polls[peer] == nil {
-		c.polls[peer] = &workQueue{call: c, slots: pollSlots, patience: promptPatience}
+		c.polls[peer] = &workQueue{call: c, slots: pollSlots, timeout: promptTimeout}
 	}
 	return c.polls[peer]
 }
@@ -99,7 +99,7 @@ type worker struct {
 func (w *worker) run() {
 	m := w.member
 	w.mu.Lock()
-	w.overdue = time.AfterFunc(w.queue.patience, func() { w.detach() })
+	w.overdue = time.AfterFunc(w.queue.timeout, func() { w.detach() })
 	w.mu.Unlock()
 	m.check(supervise.Call(m.call.ctx, w.step))
 	w.mu.Lock()

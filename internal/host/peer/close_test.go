@@ -6,21 +6,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
-
-// lingeringConn blocks a failed Read in linger. ClientConn.Close waits for that Read, so it blocks too.
-type lingeringConn struct {
-	net.Conn
-	linger func()
-}
-
-func (c lingeringConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	if err != nil {
-		c.linger()
-	}
-	return n, err
-}
 
 func TestANodeAnswersWhileItClosesAConnection(t *testing.T) {
 	for name, closeIt := range map[string]func(a *node) error{
@@ -47,7 +35,7 @@ func TestANodeAnswersWhileItClosesAConnection(t *testing.T) {
 				if err != nil {
 					return nil, err
 				}
-				return lingeringConn{c, linger}, nil
+				return testenv.Lingering(c, linger), nil
 			}
 			if _, err := ask(t, conn(t, a, b), whoCall); err != nil {
 				t.Fatal(err)
