@@ -130,6 +130,7 @@ func (c *Coalescer) abandon(k *call) error {
 		return nil
 	}
 	k.abandoned = true
+	c.nudge() // a lingering proposer would keep the call queued until its timer fires
 	err := errUnknown
 	if !k.touched {
 		err = errCancelled

@@ -50,6 +50,19 @@ func TestACallerGoesWhileItsRecordsAreRead(t *testing.T) {
 	})
 }
 
+func TestACallThatIsAbandonedWhileItLingersIsDroppedAtOnce(t *testing.T) {
+	bubble(t, Config{}, func(r *rig) {
+		r.stored(r.start(r.Context(), batch(1, "first", 1, 10)))
+		ctx, cancel := context.WithTimeout(r.Context(), lingerPerShard)
+		defer cancel()
+		if _, err := r.c.Append(ctx, []Batch{batch(0, "a", 1, 10), batch(1, "a", 1, 10), batch(2, "a", 1, 10)}); err == nil {
+			r.Fatal("the call did not linger")
+		}
+		synctest.Wait()
+		r.idle()
+	})
+}
+
 // random drives a rig with calls, callers that go, and leaders that are deposed.
 type random struct {
 	*rig
@@ -174,6 +187,7 @@ func TestWhateverHappensWhatIsAcknowledgedIsStored(t *testing.T) {
 				x.lead(true, x.term+2)
 				synctest.Wait()
 				x.verify()
+				synctest.Wait() // the proposer drops an abandoned call after its caller has returned
 				x.idle()
 			})
 		})
