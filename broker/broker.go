@@ -134,7 +134,7 @@ func assemble(cfg Config, deps Deps) *Broker {
 	b.groups.BeforeCrowdedTrim = b.unread.BeforeCrowdedTrim
 	b.caps = capping.New(b.groups, b.control, b.unread)
 	b.ingest = ingest.New(b.groups, b.throttle, b.keys, ingest.Config{
-		InFlightBytes: cfg.InFlightBytes, ParkedBytes: cfg.ParkedBytes, ReshardTimeout: cfg.reshardTimeout, Caps: b.caps,
+		InFlightBytes: cfg.InFlightBytes, ParkedBytes: cfg.ParkedBytes, ReshardTimeout: cfg.reshardTimeout, Caps: b.caps, StoreRetries: cfg.StoreRetries,
 		Peer: func(node string) ingest.Peer { return deps.Peers.Peer(node) },
 	})
 	b.coordinator = coordinator.New(b.groups, b.fetch)

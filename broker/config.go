@@ -90,6 +90,9 @@ type Config struct {
 	// only each object's index.
 	ScrubTierRate, VerifyTierRate int64
 
+	// StoreRetries stores the records of an AWS SDK's retry again, as Kinesis does.
+	StoreRetries bool
+
 	// TrimAfterClockJump lets the node delete expired records although its
 	// clock is more than an hour ahead of what was to be expected.
 	TrimAfterClockJump bool

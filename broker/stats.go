@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/broker/tailcache"
+	"github.com/runnel-io/runnel/internal/core/invocation"
 	"github.com/runnel-io/runnel/internal/core/logstore"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -79,6 +80,12 @@ func (b *Broker) TailCacheStats() TailCacheStats { return b.groups.Cache.Stats()
 
 // ResizeTailCache replaces Config.TailCacheBytes while the broker runs.
 func (b *Broker) ResizeTailCache(bytes int64) { b.groups.Cache.Resize(bytes) }
+
+// RetryStats returns the state of the deduplication of AWS SDKs' retries on this node.
+func (b *Broker) RetryStats() invocation.Stats { return b.ingest.RetryStats() }
+
+// ResizeRetryWindow sets the memory in which this node remembers the recent calls of AWS SDKs; 32 MiB at first.
+func (b *Broker) ResizeRetryWindow(bytes int64) { b.groups.Attempts.Resize(bytes) }
 
 // TierStats describes tiered storage for one data group, as this node sees it.
 type TierStats = offload.Stats

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/runnel-io/runnel/internal/core/invocation"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -79,6 +80,7 @@ func (l *lane) putOne(ctx context.Context, name string, e *wire.PutEntry, deadli
 	case r.one.Err != nil:
 		return stream.Sequence{}, r.one.Err
 	}
+	reportRepeated(ctx, r.one)
 	return r.one.Sequence, nil
 }
 
@@ -97,7 +99,7 @@ func (l *lane) putAlone(ctx context.Context, name string, e *wire.PutEntry, size
 }
 
 func (l *lane) share(ctx context.Context, name string, e *wire.PutEntry, w *waiter, deadline time.Time) error {
-	trace := traceOf(ctx)
+	trace, forwarded := traceOf(ctx), invocation.CallFrom(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
@@ -111,6 +113,9 @@ func (l *lane) share(ctx context.Context, name string, e *wire.PutEntry, w *wait
 		l.shareds = append(l.shareds, c)
 	}
 	*c.entries = wire.AppendEntry(*c.entries, e)
+	if forwarded != nil {
+		*c.entries = forwarded.AppendField(*c.entries, c.count)
+	}
 	c.count++
 	c.waiters = append(c.waiters, w)
 	if !deadline.IsZero() {
@@ -126,7 +131,7 @@ func (l *lane) share(ctx context.Context, name string, e *wire.PutEntry, w *wait
 // begin queues the entries as one message. Compressed entries name the session whose server accepts
 // them: the next session may reach an older server.
 func (l *lane) begin(ctx context.Context, name string, once *stream.Once, entries *[]byte, count int, only *session) (*call, error) {
-	trace := traceOf(ctx)
+	trace, forwarded := traceOf(ctx), invocation.CallFrom(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
@@ -134,6 +139,9 @@ func (l *lane) begin(ctx context.Context, name string, once *stream.Once, entrie
 	}
 	if only != nil && only != l.session {
 		return nil, stream.Errorf(stream.CodeUnavailable, "the put stream has ended")
+	}
+	if forwarded != nil {
+		*entries = forwarded.AppendField(*entries, 0)
 	}
 	c := l.newCall(name, entries)
 	c.once, c.trace, c.count, c.many = once, trace, count, l.waiters.Get().(*waiter)
@@ -152,12 +160,23 @@ func (l *lane) await(ctx context.Context, c *call) ([]wire.PutResult, error) {
 		if r.err != nil {
 			return nil, r.err
 		}
+		reportRepeated(ctx, r.results...)
 		return r.results, nil
 	case <-ctx.Done():
 		if l.takeBack(c) {
 			return nil, stream.Wrap(stream.CodeUnavailable, ctx.Err(), "the put was canceled before it was sent")
 		}
 		return nil, stream.Wrap(stream.CodeUnknownOutcome, ctx.Err(), "stopped waiting for the response; the put may have been stored")
+	}
+}
+
+// reportRepeated completes the identity of an SDK call that a node forwards. A node's client has one connection and
+// no shard map, so such a put is one message with the records in their order.
+func reportRepeated(ctx context.Context, results ...wire.PutResult) {
+	if forwarded := invocation.CallFrom(ctx); forwarded != nil {
+		for i := range results {
+			forwarded.Repeated[i] = results[i].Repeated
+		}
 	}
 }
 

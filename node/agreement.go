@@ -106,6 +106,7 @@ func comparedSettings(n *Node) settingcheck.Values {
 		"quotas":                 onOff(cfg.Broker.Quotas),
 		"unlimited-consumers":    onOff(cfg.Broker.UnlimitedConsumers),
 		"limit-subscriptions":    onOff(cfg.LimitSubscriptions),
+		"dedup-retries":          onOff(!cfg.Broker.StoreRetries),
 		"shard-limit":            strconv.Itoa(cmp.Or(cfg.Broker.ShardLimit, defaultShardLimit)),
 		"log-group-size":         strconv.FormatInt(cmp.Or(apps.Logs.GroupBytes, appconfig.DefaultLogGroupBytes), 10),
 		"log-account-size":       strconv.FormatInt(cmp.Or(apps.Logs.AccountBytes, appconfig.DefaultLogAccountBytes), 10),

@@ -31,14 +31,18 @@ func (n *Node) balanceMemory(context.Context) error {
 	return nil
 }
 
-// resizeCaches lets the caches of records use the part of the pool that nobody has borrowed.
+// resizeCaches lets the caches of records use the part of the pool that nobody has borrowed. Up to half of it
+// remembers the puts of AWS SDKs.
 func (n *Node) resizeCaches() {
 	share := n.memory.Share(memory.RecordCache)
 	bytes, tiered := share.Capacity(), int64(0)
+	n.broker.ResizeRetryWindow(bytes / 2)
+	retries := min(n.broker.RetryStats().Bytes, bytes/2)
+	bytes -= retries
 	if n.tier.client != nil {
 		bytes /= 2
 		tiered = n.tier.client.LimitCache(bytes)
 	}
 	n.broker.ResizeTailCache(cmp.Or(n.cfg.Broker.TailCacheBytes, bytes))
-	share.Set(tiered + n.broker.TailCacheStats().Bytes)
+	share.Set(retries + tiered + n.broker.TailCacheStats().Bytes)
 }

@@ -286,6 +286,7 @@ func (n *Node) openBroker(ctx context.Context) error {
 func (n *Node) observe() {
 	observe.RegisterShards(n.registry, n.broker.ShardStats)
 	observe.RegisterTailCache(n.registry, n.broker.TailCacheStats)
+	n.observeRetries()
 	observe.RegisterTier(n.registry, n.tier.client, n.broker.TierStats, n.tierReport)
 	observe.RegisterStore(n.registry, n.store.Metrics)
 	observe.RegisterGroups(n.registry, n.host.Status)

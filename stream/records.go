@@ -16,6 +16,7 @@ type PutResult struct {
 	Sequence  Sequence
 	Err       error // a *stream.Error
 	Forwarded bool  // another node leads the shard
+	Repeated  bool  // an earlier attempt of the same AWS SDK call had stored the record
 }
 
 // FromKind is the way in which a reader specifies its starting position.

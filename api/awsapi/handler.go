@@ -262,7 +262,7 @@ func (h *Handler) dispatch(a *answer, r *http.Request, b *body) (events Events, 
 func (h *Handler) call(a *answer, r *http.Request, b *body, op *operation) (events Events, held bool) {
 	var input *shape.Shape
 	var denied error
-	req := &Request{}
+	req := &Request{header: r.Header}
 	if op != nil {
 		input = op.Input
 		denied = h.authenticate(req, r, h.guard.Payload(b.buf), op) // before it is unpacked, and decoded in its place

@@ -136,6 +136,7 @@ type Request struct {
 	failed   bool  // see RecordFailed
 	sent     []func()
 	id       string
+	header   http.Header
 	free     func() // releases the body of a REST request; may be nil
 }
 

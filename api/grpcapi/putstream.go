@@ -268,6 +268,10 @@ func (b *putBatch) put(ctx context.Context, to Putter) *wire.PutAnswer {
 	if len(b.records) == 0 {
 		return &b.answer
 	}
+	if len(b.wire.Calls) > 0 {
+		b.putCalls(ctx, to)
+		return &b.answer
+	}
 	results, err := to.Put(ctx, b.wire.Stream, b.records)
 	switch {
 	case err == nil:
@@ -384,7 +388,7 @@ func (b *putBatch) take(places []int, results []broker.PutResult) {
 			r.Err = asError(results[k].Err)
 			b.unsure = true
 		default:
-			r.Sequence = results[k].Sequence
+			r.Sequence, r.Repeated = results[k].Sequence, results[k].Repeated
 			b.answer.Forwarded = b.answer.Forwarded || results[k].Forwarded
 		}
 	}

@@ -10,6 +10,10 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/runnel-io/runnel/internal/core/invocation"
 )
 
 // lines are connections for HTTP/1.1 on which one caller at a time sends a request that is ready as bytes, and reads the
@@ -84,7 +88,11 @@ func (l *lines) call(ctx context.Context, r *request) (status *http.Response, bo
 }
 
 func (c *connection) exchange(r *request) (*http.Response, []byte, error) {
-	parts := net.Buffers{r.head, r.body}
+	end := "\r\n"
+	if r.isPut {
+		end = invocation.IDHeader + ": " + uuid.NewString() + "\r\n" + invocation.RequestHeader + ": " + firstAttempt + "\r\n\r\n"
+	}
+	parts := net.Buffers{r.head, []byte(end), r.body}
 	if _, err := parts.WriteTo(c.Conn); err != nil {
 		return nil, nil, err
 	}
@@ -106,14 +114,13 @@ func readAll(resp *http.Response) ([]byte, error) {
 	return io.ReadAll(resp.Body)
 }
 
-// ready writes the head of a request once it is signed.
+// ready writes the head of a request once it is signed, without the empty line that ends it.
 func (r *request) ready(host string) error {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "POST / HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n", host, len(r.body))
 	if err := r.header.Write(&b); err != nil {
 		return err
 	}
-	b.WriteString("\r\n")
 	r.head = b.Bytes()
 	return nil
 }

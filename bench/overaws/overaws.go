@@ -23,7 +23,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/google/uuid"
 
+	"github.com/runnel-io/runnel/internal/core/invocation"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -132,7 +134,11 @@ type request struct {
 	header http.Header
 	head   []byte // of HTTP/1.1, with header in it
 	signed time.Time
+	isPut  bool // each sending of it is the first attempt of a new call
 }
+
+// firstAttempt goes unsigned with an invocation ID, as boto3 sends them, so that a put costs a node what an SDK's does.
+const firstAttempt = "attempt=1"
 
 // signedFor is how long a signature is used. Servers take it for five minutes at least.
 const signedFor = 4 * time.Minute
@@ -172,7 +178,13 @@ func (s *Service) send(ctx context.Context, by *http.Transport, r *request) (*ht
 	if err := s.sign(ctx, r); err != nil {
 		return nil, err
 	}
-	resp, err := by.RoundTrip(s.plain(r).WithContext(ctx))
+	sent := s.plain(r).WithContext(ctx)
+	if r.isPut {
+		sent.Header = r.header.Clone()
+		sent.Header.Set(invocation.IDHeader, uuid.NewString())
+		sent.Header.Set(invocation.RequestHeader, firstAttempt)
+	}
+	resp, err := by.RoundTrip(sent)
 	if err != nil {
 		return nil, unanswered(err)
 	}

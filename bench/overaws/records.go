@@ -29,7 +29,9 @@ func (p putter) encode(b *load.Batch) *request {
 	if used, ok := p.bodies.Get().(*request); ok {
 		room = used.body
 	}
-	return p.request(p.codec.putBody(room, p.stream, b.Records, b.Bytes))
+	r := p.request(p.codec.putBody(room, p.stream, b.Records, b.Bytes))
+	r.isPut = true
+	return r
 }
 
 func (p putter) Put(ctx context.Context, b *load.Batch) ([]client.PutResult, error) {

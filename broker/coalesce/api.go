@@ -23,6 +23,8 @@ type Batch struct {
 	Precompressed *precompressed.Records
 	// Copied makes the batch a block of a mirror, which is stored whole or not at all.
 	Copied *shardstate.CopiedBlock
+	// Indexes holds each record's index in its request. Only Claim.Append uses it.
+	Indexes []uint16
 }
 
 // Span is what became of consecutive records of a batch.

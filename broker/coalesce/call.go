@@ -17,6 +17,7 @@ type call struct {
 	record  int
 	pieces  int // in flight
 	bytes   int64
+	claim   *Claim // may be nil; it ends when the call is answered
 
 	command shardlog.Command // of Do; nil for Append
 	answer  shardlog.Answer
@@ -42,7 +43,11 @@ func (k *call) taken() bool { return k.batch == len(k.batches) }
 // with CodeUnknownOutcome, when ctx ended first. Batches of one shard keep
 // their order within the call, and so do calls made one after the other.
 func (c *Coalescer) Append(ctx context.Context, batches []Batch) ([]Result, error) {
-	k := &call{batches: batches, results: make([]Result, len(batches)), done: make(chan struct{})}
+	return c.append(ctx, batches, nil)
+}
+
+func (c *Coalescer) append(ctx context.Context, batches []Batch, claim *Claim) ([]Result, error) {
+	k := &call{batches: batches, claim: claim, results: make([]Result, len(batches)), done: make(chan struct{})}
 	for n, b := range batches {
 		k.results[n].Spans = k.results[n].one[:0]
 		for i := range b.Records {
@@ -102,7 +107,7 @@ func (c *Coalescer) Do(ctx context.Context, command shardlog.Command) (shardlog.
 func (c *Coalescer) enqueue(k *call) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.serving {
+	if !c.serving || k.claim != nil && (c.lost || k.claim.terms != c.terms) {
 		return errNotLeader
 	}
 	// A call that is larger than the whole budget passes when it is alone.
@@ -113,6 +118,9 @@ func (c *Coalescer) enqueue(k *call) error {
 		c.linger.arrived(time.Now(), k.bytes, k.batches, c.bytes > 0)
 	} else {
 		c.linger.hurry(time.Now())
+	}
+	if k.claim != nil {
+		k.claim.released = true
 	}
 	c.bytes += k.bytes
 	c.queue.push(k)
@@ -207,6 +215,9 @@ func (k *call) skipEmpty() {
 // answer wakes the caller. Under the lock.
 func (c *Coalescer) answer(k *call) {
 	c.bytes -= k.bytes
+	if k.claim != nil {
+		c.unclaim(k.claim.Head.ID)
+	}
 	k.forget()
 	k.answered = true
 	close(k.done)

@@ -7,7 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/attempts"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/core/invocation"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -87,6 +89,8 @@ type Coalescer struct {
 	sinceMs  int64  // the wall when it last did
 
 	once map[onceID]struct{} // producers that have a batch in flight
+	// claims holds the SDK calls that are claimed. A channel, if anyone waits, is closed when the claim ends.
+	claims map[invocation.ID]chan struct{}
 
 	start offset // of the group's time when this node first began to lead it
 
@@ -102,9 +106,11 @@ type Coalescer struct {
 	rows     []row // of the entry, used again
 	key      []byte
 	scratch  []stream.Record
-	order    []uint64 // of sort, used again
-	ordering []uint64 // the same
-	unsorted []block  // the same
+	order    []uint64         // of sort, used again
+	ordering []uint64         // the same
+	unsorted []block          // the same
+	marks    []byte           // of marksOf, used again
+	marked   []attempts.Piece // the same
 
 	compressor compressor // also the proposer's own
 
@@ -139,6 +145,7 @@ func New(cfg Config) *Coalescer {
 		flying: make(chan *flight, cfg.InFlight+maxControls),
 		ready:  make(chan struct{}),
 		once:   map[onceID]struct{}{},
+		claims: map[invocation.ID]chan struct{}{},
 
 		takers:     takers{},
 		compressor: compressor{backoff: backoff{}},

@@ -21,6 +21,7 @@ type piece struct {
 
 	// Until they are encoded.
 	records       []stream.Record
+	indexes       []uint16               // of the records, if the call has a claim
 	bytes         int32                  // of their keys and data
 	precompressed *precompressed.Records // nil unless the piece is a whole batch
 
@@ -258,6 +259,9 @@ func (fl *filler) take(k *call, at, n, size int) {
 		fl.f.once = append(fl.f.once, onceID{k.batches[k.batch].Shard, p.once.Producer})
 	}
 	p.records = k.batches[k.batch].Records[k.record : k.record+n]
+	if k.claim != nil {
+		p.indexes = k.batches[k.batch].Indexes[k.record : k.record+n]
+	}
 	p.bytes = int32(size - n*stream.BlockRecordOverhead)
 	if n == len(k.batches[k.batch].Records) {
 		p.precompressed = k.batches[k.batch].Precompressed

@@ -49,7 +49,7 @@ func (c *Coalescer) finishControl(k *call, result any, err error) {
 	case error:
 		k.err = r
 	default:
-		if err == nil {
+		if _, isNote := k.command.(shardlog.Append); err == nil && !isNote {
 			k.err = stream.Errorf(stream.CodeInternal, "unexpected response %T", result)
 		}
 	}

@@ -36,7 +36,7 @@ func (c *Coalescer) proposeAppend(f *flight) {
 	blocks := c.filler.blocks
 	c.place(f, blocks)
 	at := shardlog.Stamp{Term: c.term, Ms: f.stamp}
-	command := shardlog.Encode(nil, at, shardlog.Append{Once: onceParts(f, blocks), Copied: copiedBlocks(blocks)})
+	command := shardlog.Encode(nil, at, shardlog.Append{Once: onceParts(f, blocks), Copied: copiedBlocks(blocks), Marks: c.marksOf(f, blocks)})
 	size := len(command)
 	c.rows = c.rows[:0]
 	for rest := blocks; len(rest) > 0; {

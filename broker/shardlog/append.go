@@ -32,6 +32,9 @@ type appending struct {
 	refused []error    // by block, up to the last that was
 	tail    tailcache.Entry
 	copied  []shardstate.CopiedBlock
+
+	marks    []byte
+	rejected []positions // the blocks in refused, if there are marks
 }
 
 // applyAppend checks the blocks of an entry. A row of which no block is taken is deleted, and
@@ -42,7 +45,7 @@ type appending struct {
 // never stored, as when it tries to hand over its lead: this one is refused, too, or
 // records of a shard would overtake those before them.
 func (m *Machine) applyAppend(b *storage.Batch, at Stamp, rows []raftlog.Row, c Append, refusal error) (any, error) {
-	a := appending{b: b, at: at, once: c.Once, copied: c.Copied, refusal: refusal}
+	a := appending{b: b, at: at, once: c.Once, copied: c.Copied, marks: c.Marks, refusal: refusal}
 	for i, r := range rows {
 		prefetch.Slice(r.Value[:min(len(r.Value), rowAhead)])
 		k, err := m.parseKey(r.Key)
@@ -74,6 +77,9 @@ func (m *Machine) endAppend(a *appending) (any, error) {
 	}
 	if len(a.once) > 0 {
 		return nil, fmt.Errorf("a batch is in block %d of %d", a.once[0].Block, a.blocks)
+	}
+	if err := m.storeMarks(a); err != nil {
+		return nil, err
 	}
 	if len(a.tail.Items)+len(a.tail.Packs) > 0 {
 		m.writeRuns(a.b)
@@ -155,6 +161,9 @@ func (m *Machine) admit(a *appending, k *key.BlockKey, s *shard, block *stream.O
 	if why != nil {
 		a.refused = append(a.refused, make([]error, a.blocks-len(a.refused))...)
 		a.refused[a.blocks-1] = why
+		if len(a.marks) > 0 {
+			a.rejected = append(a.rejected, positions{block.First, m.state.next})
+		}
 		return nil, nil
 	}
 	if copied != nil {

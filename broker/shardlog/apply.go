@@ -51,6 +51,7 @@ func (m *Machine) apply(b *storage.Batch, e raftlog.Committed) (any, error) {
 		m.state.timeMs = at.Ms
 	}
 	m.producers.Expire(b, m.group, m.state.livedMs)
+	m.attempts.Advance(b, m.state.livedMs)
 	if c, ok := c.(Append); ok {
 		return m.applyAppend(b, at, e.Rows, c, refusal)
 	}

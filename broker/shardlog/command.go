@@ -30,6 +30,8 @@ type Append struct {
 	Once []OncePart
 	// Copied marks the blocks of mirrors, in their order. It needs format version 6.
 	Copied []shardstate.CopiedBlock
+	// Marks is an encoded list of the SDK calls that the records belong to. It needs format version 7.
+	Marks []byte
 }
 
 // Prepare makes shards known. They take no records before OpenShards.

@@ -32,6 +32,7 @@ const (
 	kindRetire       kind = 16
 	kindAppendCopies kind = 17
 	kindSetRole      kind = 18
+	kindAppendMarks  kind = 19
 )
 
 func (Prepare) kind() kind      { return kindPrepare }
@@ -81,6 +82,8 @@ func decodeBody(r *reader, k kind) Command {
 		return decodeAppend(r)
 	case kindAppendCopies:
 		return decodeAppendCopies(r)
+	case kindAppendMarks:
+		return decodeAppendMarks(r)
 	case kindSetRole:
 		return SetRole{shardstate.ReadRoleChange(r.Reader), r.shards()}
 	case kindPrepare:

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/runnel-io/runnel/broker/internal/attempts"
 	"github.com/runnel-io/runnel/broker/internal/contents"
 	"github.com/runnel-io/runnel/broker/internal/dedup"
 	"github.com/runnel-io/runnel/broker/internal/replay"
@@ -32,6 +33,8 @@ type Config struct {
 
 	// Reads schedules the reads of the store for all groups of the node. If it is nil, the machine has its own.
 	Reads *replay.Scheduler
+	// Attempts indexes the recent SDK calls of all groups of the node. If it is nil, the machine has its own.
+	Attempts *attempts.Index
 
 	// OnCorrupt is told of every block that failed its checksum when it was
 	// read. The block is not served.
@@ -65,6 +68,7 @@ type Machine struct {
 	lookup   lookup
 
 	producers dedup.Window
+	attempts  attempts.Log
 
 	// What is published.
 	mu     sync.RWMutex
@@ -112,7 +116,10 @@ func New(cfg Config) *Machine {
 	}
 	m := &Machine{
 		cfg: cfg, group: cfg.Group, store: cfg.Store, cache: cfg.Cache, log: log.With("group", cfg.Group),
-		reads: cfg.Reads,
+		reads: cfg.Reads, attempts: attempts.Log{Group: cfg.Group, Index: cfg.Attempts},
+	}
+	if cfg.Attempts == nil {
+		m.attempts.Index = attempts.NewIndex()
 	}
 	if m.reads == nil {
 		m.reads = replay.NewScheduler()
@@ -151,6 +158,9 @@ func (m *Machine) Restore(r storage.Reader) error {
 	}
 	if err := m.producers.Restore(r, m.group); err != nil {
 		return fmt.Errorf("restore producers of group %d: %w", m.group, err)
+	}
+	if err := m.attempts.Restore(r, m.state.livedMs); err != nil {
+		return fmt.Errorf("restore put attempts of group %d: %w", m.group, err)
 	}
 	m.cache.DropGroup(m.group)
 	m.publishAll()
@@ -244,6 +254,7 @@ func (m *Machine) publishAll() {
 func (m *Machine) Published(uint64) {
 	p := &m.batch
 	m.producers.Publish() // first: who sees a shard closed sees what was stored before
+	m.attempts.Publish()
 	m.noteWrites(p.tail)
 	m.cacheTail(p.tail)
 	m.mu.Lock()

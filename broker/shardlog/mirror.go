@@ -31,6 +31,9 @@ func (c SetRole) apply(m *Machine, _ *storage.Batch) (any, error) {
 }
 
 func (c Append) kind() kind {
+	if len(c.Marks) > 0 {
+		return kindAppendMarks
+	}
 	if len(c.Copied) > 0 {
 		return kindAppendCopies
 	}

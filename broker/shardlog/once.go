@@ -6,6 +6,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/dedup"
 	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/internal/lib/planted"
+	"github.com/runnel-io/runnel/internal/lib/varint"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -91,7 +92,10 @@ func partsOf(once *[]OncePart, block int) []OncePart {
 }
 
 func (c Append) encode(dst []byte) []byte {
-	if len(c.Copied) > 0 {
+	if len(c.Marks) > 0 {
+		dst = varint.AppendSized(dst, c.Marks)
+	}
+	if len(c.Copied) > 0 || len(c.Marks) > 0 {
 		dst = putList(dst, c.Copied, shardstate.PutCopiedBlock)
 	}
 	if len(c.Once) == 0 {

@@ -48,6 +48,7 @@ func testOnly(imp string) bool {
 // stateMachines lists the packages that hold a state machine, each with its files that are not part of it.
 var stateMachines = map[string][]string{
 	"broker/metadata": nil, "broker/shardlog": nil, "kv": {"relay.go", "sender.go"},
+	"broker/internal/attempts":          nil,
 	"broker/internal/contents":          nil,
 	"broker/internal/dedup":             nil,
 	"broker/internal/handover":          nil,

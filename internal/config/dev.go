@@ -68,6 +68,7 @@ type Node struct {
 	Applications appconfig.Config
 	dev          bool // the settings are for "runnel dev", which has other defaults
 
+	DedupRetries       bool
 	TrimAfterClockJump bool
 	PackFrom           int // blocks a second; 0: never
 	Pprof              bool
@@ -167,6 +168,10 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 	s.Add(Setting{Name: "iceberg-token", Usage: "`FILE` with the bearer token or password for --iceberg-catalog; changes apply to the next request", Default: "", Parse: optional(&d.IcebergToken)})
 	s.Add(Setting{
 		Name: "delivery-secrets", Usage: "`DIR` of secrets for delivery streams: one JSON file per secret, in the format Firehose reads from Secrets Manager", Default: "", Parse: optional(&d.DeliverySecrets),
+	})
+	s.Add(Setting{
+		Name: "dedup-retries", Usage: "`on|off`: store the records of an AWS SDK's put once, however often the SDK retries it; needs format version 7",
+		Default: "on", Bool: true, Parse: Switch(&d.DedupRetries),
 	})
 	s.Add(Setting{
 		Name: "trim-after-clock-jump", Usage: "`on|off`: delete expired records even if the clock jumped forward by more than an hour while the node was down",

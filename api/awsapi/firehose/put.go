@@ -25,6 +25,7 @@ func UsageOf(operation, name string, records []broker.PutRecord, results []broke
 	used := Usage{Operation: operation, Stream: name}
 	for i := range results {
 		switch {
+		case results[i].Repeated: // it was counted when an earlier attempt stored it
 		case results[i].Err == nil:
 			used.Records++
 			used.Bytes += len(records[i].Data)
@@ -140,17 +141,19 @@ func entryError(err error) (code, message string) {
 func (s service) put(ctx context.Context, r *awsapi.Request, operation string, records []broker.PutRecord) ([]broker.PutResult, error) {
 	r.Hold()
 	name := s.name(r)
-	results, err := s.broker.PutDelivery(ctx, name, records)
+	results, err := s.broker.PutDelivery(r.PutContext(ctx), name, records)
 	used := UsageOf(operation, name, records, results)
 	if s.observe != nil && stream.CodeOf(err) != stream.CodeNotFound {
 		s.observe(used)
 	}
+	stored := err == nil
 	for i := range results {
 		if results[i].Err != nil {
 			r.RecordFailed(results[i].Err)
+			stored = false
 		}
 	}
-	if err == nil && used.Records == len(records) {
+	if stored {
 		r.Release()
 	}
 	return results, err

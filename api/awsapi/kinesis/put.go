@@ -43,7 +43,7 @@ func record(r shape.Struct, at recordPlaces, hash *stream.HashKey) (broker.PutRe
 // sure that nobody looks at them any more.
 func (s service) put(ctx context.Context, r *awsapi.Request, name string, records []broker.PutRecord) ([]broker.PutResult, error) {
 	r.Hold()
-	results, err := s.broker.Put(ctx, name, records)
+	results, err := s.broker.Put(r.PutContext(ctx), name, records)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/core/invocation"
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/core/precompressed"
 	"github.com/runnel-io/runnel/internal/host/tracing"
@@ -72,7 +73,12 @@ func (svc *Service) PutInto(ctx context.Context, s *metadata.Stream, once *strea
 		p.semaphore = svc.forwarded
 	}
 	p.scattered = s.Settings().ScatterKeys && !local // the forwarding node has already chosen the shards
+	if once == nil {
+		p.call = svc.callOf(ctx, records, local)
+	}
+	p.pin(s)
 	p.run(ctx, s)
+	p.keepUnknown()
 	results := p.results
 	svc.releasePut(p)
 	tracing.Stored(ctx, s.Name, len(results), func(i int) (uint32, stream.Position, bool) {
@@ -169,11 +175,17 @@ type put struct {
 	onceTo    *metadata.Shard // its shard, which may be newer than the call's stream state
 	awaiting  int64           // bytes charged to Service.awaiting
 
+	call    *invocation.Call // set for the records of an SDK's call
+	claims  []groupClaim     // until the sends take them
+	unknown []error          // by record: why it may have been stored although it is sent again; nil if none may
+	indexes []uint16         // backing array for coalesce.Batch.Indexes
+
 	codec         frames.Codec
 	precompressed []precompressed.Records
 
 	attempts  int  // before the current one
 	scattered bool // records go to any shard
+	pinned    bool // unless their call has chosen their keys
 	unsealed  bool // records were rejected because the encryption changed
 
 	keys    []stream.HashKey
@@ -207,7 +219,8 @@ type groupSend struct {
 	node    string
 	bytes   int64 // charged to the semaphore
 	batches []coalesce.Batch
-	from    []int32 // indexes of the batches in put.batches
+	from    []int32         // indexes of the batches in put.batches
+	claim   *coalesce.Claim // of put.call in group
 	results []coalesce.Result
 	err     error
 
@@ -216,6 +229,7 @@ type groupSend struct {
 	which   []int32 // indexes of the forwarded records, in order
 	records []stream.PutRecord
 	answers []stream.PutResult
+	call    *invocation.Call // of the forwarded records
 }
 
 // emptyKeyHash is computed once, because no record of a delivery stream has a partition key.
@@ -246,7 +260,7 @@ func (svc *Service) newPut(records []stream.PutRecord) *put {
 
 func (svc *Service) releasePut(p *put) {
 	p.records, p.results, p.seal, p.once, p.onceTo = nil, nil, nil, nil, nil
-	p.precompressed = nil
+	p.precompressed, p.call, p.unknown = nil, nil, nil
 	clear(p.backing)
 	p.dropBatches()
 	svc.puts.Put(p)
@@ -258,7 +272,7 @@ func (p *put) dropBatches() {
 	for i := range p.sends {
 		clear(p.sends[i].batches)
 		clear(p.sends[i].records)
-		p.sends[i].group = nil
+		p.sends[i].group, p.sends[i].claim, p.sends[i].call = nil, nil, nil
 	}
 	p.sends = p.sends[:0]
 }
@@ -287,6 +301,9 @@ func (p *put) run(ctx context.Context, s *metadata.Stream) {
 			p.route(s)
 		}
 		p.findLeaders(ctx)
+		if p.call != nil {
+			p.recall(ctx, s)
+		}
 		p.charge(s, p.attempts > 0)
 		p.send(ctx, s)
 		if len(p.moved) == 0 && len(p.again) == 0 {
@@ -297,6 +314,7 @@ func (p *put) run(ctx context.Context, s *metadata.Stream) {
 				begun := p.svc.cluster.NewRetry(ctx)
 				retry = &begun
 			}
+			p.unpinInOutage()
 			s = p.wait(ctx, s, *retry)
 		}
 		if len(p.moved) > 0 {
@@ -447,7 +465,7 @@ func (p *put) charge(s *metadata.Stream, paid bool) {
 	now := p.svc.cluster.Now()
 	for i := range p.batches {
 		batch := &p.batches[i]
-		if batch.group == nil || !batch.group.Coalescer.Serving() {
+		if batch.group == nil || len(batch.which) == 0 || !batch.group.Coalescer.Serving() {
 			continue // its leader charges it
 		}
 		sh := p.onceTo

@@ -11,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/core/invocation"
 	"github.com/runnel-io/runnel/internal/core/precompressed"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/host/tracing"
@@ -41,6 +42,7 @@ func (p *put) findLeaders(ctx context.Context) {
 // send sends the batches to their groups in parallel and collects the results.
 func (p *put) send(ctx context.Context, s *metadata.Stream) {
 	p.collect()
+	p.assignClaims()
 	switch len(p.sends) {
 	case 0:
 		return
@@ -73,7 +75,7 @@ func (p *put) collect() {
 		p.backing = make([]stream.Record, 0, n)
 	}
 	clear(p.backing)
-	p.backing = p.backing[:0]
+	p.backing, p.indexes = p.backing[:0], slices.Grow(p.indexes[:0], n)
 	for i := range p.batches {
 		batch := &p.batches[i]
 		if len(batch.which) == 0 {
@@ -103,11 +105,17 @@ func (p *put) collect() {
 		from := len(p.backing)
 		for _, r := range batch.which {
 			p.backing = append(p.backing, stream.Record{PartitionKey: p.records[r].PartitionKey, Data: p.records[r].Data})
+			if p.call != nil {
+				p.indexes = append(p.indexes, p.call.Indexes[r])
+			}
 		}
 		send.batches = append(send.batches, coalesce.Batch{
 			Shard: batch.id, Records: p.backing[from:len(p.backing):len(p.backing)], Seal: p.seal, Once: p.once,
 			Codec: p.codec, Precompressed: precompressed.Find(p.precompressed, int(batch.which[0]), len(batch.which)),
 		})
+		if p.call != nil {
+			send.batches[len(send.batches)-1].Indexes = p.indexes[from:]
+		}
 		send.from = append(send.from, int32(i))
 	}
 }
@@ -132,6 +140,7 @@ func (p *put) sendFor(batch *shardBatch) *groupSend {
 
 // store waits for the semaphore and then stores one group's records.
 func (p *put) store(ctx context.Context, g *groupSend, s *metadata.Stream) {
+	defer g.claim.Release()
 	if g.group != nil { // only the leader counts records against a cap
 		admission, err := p.svc.cfg.Caps.Admit(ctx, s, g.encodedBytes)
 		if err != nil && !g.alreadyStored(p.once) {
@@ -146,6 +155,10 @@ func (p *put) store(ctx context.Context, g *groupSend, s *metadata.Stream) {
 			return
 		}
 		defer func() { wait.End(g.forwardError()) }()
+		if p.call != nil {
+			g.call = p.call.Part(g.which)
+			ctx = invocation.WithCall(ctx, g.call)
+		}
 	}
 	held, err := p.semaphore.acquire(ctx, g.node, g.bytes)
 	if err != nil {
@@ -174,7 +187,11 @@ func (g *groupSend) store(ctx context.Context, svc *Service, name string, once *
 			g.err = stream.Errorf(stream.CodeUnavailable, "data group %d does not have enough replicas yet", g.id)
 			return
 		}
-		g.results, g.err = g.group.Coalescer.Append(ctx, g.batches)
+		if g.claim != nil {
+			g.results, g.err = g.claim.Append(ctx, g.batches)
+		} else {
+			g.results, g.err = g.group.Coalescer.Append(ctx, g.batches)
+		}
 		if g.err != nil && stream.CodeOf(g.err) == stream.CodeDiskFull {
 			g.err = svc.asLeader(g.group, g.err)
 		}
@@ -194,7 +211,7 @@ func (g *groupSend) store(ctx context.Context, svc *Service, name string, once *
 // refuse sets the records' error, and queues them for a retry if no leader was available.
 func (p *put) refuse(which []int32, err error) {
 	p.fail(which, err)
-	if !p.local && stream.CodeOf(err) == stream.CodeUnavailable {
+	if !p.local && stream.CodeOf(err) == stream.CodeUnavailable || p.resends(which, err) {
 		p.again = append(p.again, which...)
 	}
 }
@@ -216,6 +233,7 @@ func (p *put) takeAnswers(g *groupSend) {
 		}
 		p.results[r] = g.answers[i]
 		p.results[r].Forwarded = true
+		p.results[r].Repeated = p.results[r].Repeated || g.call != nil && g.call.Repeated[i]
 	}
 }
 

@@ -30,6 +30,8 @@ type Config struct {
 	ParkedBytes   int64
 	// ReshardTimeout is how long a put waits for a resharding to switch the shard map.
 	ReshardTimeout time.Duration
+	// StoreRetries makes this node ignore the headers by which SDKs mark their retries.
+	StoreRetries bool
 	// Caps, if set, throttles the puts of streams that are at a storage cap.
 	Caps *capping.Service
 	// Peer returns another node. It is not called on a standalone node.
@@ -52,6 +54,8 @@ type Service struct {
 	awaiting  budget          // for puts that wait for an election
 	puts      sync.Pool       // *put
 	nextShard atomic.Uint64   // round-robin position for streams that ignore partition keys
+	lineages  lineages
+	retries   retryCounters
 }
 
 // New returns the write path of a node.
@@ -61,11 +65,13 @@ func New(groups *shardgroup.Service, quotas *throttle.Service, keys *encryption.
 	if !c.Standalone() {
 		share /= 2
 	}
-	return &Service{
+	svc := &Service{
 		cfg: cfg, cluster: c, meta: c.Metadata(), account: groups.Account(), groups: groups, throttle: quotas, keys: keys,
 		inFlight:  newWriteSemaphore(cfg.InFlightBytes, share),
 		forwarded: newWriteSemaphore(cfg.InFlightBytes, cfg.InFlightBytes),
 		parked:    budget{limit: cfg.ParkedBytes},
 		awaiting:  budget{limit: cfg.ParkedBytes},
 	}
+	cluster.Handle(c, callMarks, svc.handleMarks)
+	return svc
 }

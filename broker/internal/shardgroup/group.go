@@ -65,7 +65,7 @@ func (svc *Service) Ready(ctx context.Context) error {
 
 func (svc *Service) newMachine(id uint32) raftlog.StateMachine {
 	return shardlog.New(shardlog.Config{
-		Group: id, Store: svc.cluster.Store(), Cache: svc.Cache, Reads: svc.Reads, Logger: svc.log,
+		Group: id, Store: svc.cluster.Store(), Cache: svc.Cache, Reads: svc.Reads, Attempts: svc.Attempts, Logger: svc.log,
 		OnCorrupt:   func(err error) { svc.ReportCorrupt(id, err) },
 		Tier:        svc.cfg.Tier,
 		AwaitRepair: svc.awaitRepair(id),

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/broker/internal/attempts"
 	"github.com/runnel-io/runnel/broker/internal/offload"
 	"github.com/runnel-io/runnel/broker/internal/replay"
 	"github.com/runnel-io/runnel/broker/metadata"
@@ -50,6 +51,8 @@ type Service struct {
 	Cache *tailcache.Cache
 	// Reads schedules the reads of all groups that Cache cannot serve.
 	Reads *replay.Scheduler
+	// Attempts indexes the recent SDK calls of all groups.
+	Attempts *attempts.Index
 	// Repair may be set before the cluster opens.
 	Repair Repair
 	// BeforeCrowdedTrim may be set before the cluster opens. A leader whose disk is nearly full calls it before
@@ -75,15 +78,21 @@ var (
 // New registers the kind and its peer calls with c, which must not be open yet.
 func New(c *cluster.Cluster, cfg Config) *Service {
 	svc := &Service{Cache: tailcache.New(cfg.TailCacheBytes), Reads: replay.NewScheduler(), cfg: cfg, cluster: c, meta: c.Metadata(), account: cfg.Account, log: c.Logger()}
+	svc.Attempts = attempts.NewIndex()
 	svc.offload = offload.NewNode(offload.NodeConfig{
 		Store: c.Store(), Metadata: svc.meta, Client: cfg.Tier, LocalBytes: cfg.TierLocalBytes, LocalAge: cfg.TierLocalAge, ExpireEvery: cfg.TrimEvery,
 	})
-	c.AddKind(cluster.Kind{ID: metadata.KindShards, Name: "streams", NewMachine: svc.newMachine, Start: svc.start, Erased: svc.Cache.DropGroup})
+	c.AddKind(cluster.Kind{ID: metadata.KindShards, Name: "streams", NewMachine: svc.newMachine, Start: svc.start, Erased: svc.erased})
 	cluster.Handle(c, callDo, svc.handleDo)
 	cluster.Handle(c, callTraffic, svc.handleTraffic)
 	cluster.Handle(c, callGroupIndex, svc.handleIndex)
 	cluster.Handle(c, callEvict, svc.handleEvict)
 	return svc
+}
+
+func (svc *Service) erased(group uint32) {
+	svc.Cache.DropGroup(group)
+	svc.Attempts.DropGroup(group)
 }
 
 // Tiered reports whether the node has tiered storage.

@@ -96,7 +96,7 @@ var rules = [uses]rule{
 	BlockCache:  {name: "block_cache", kind: fixed, min: 24, holds: "The store's indexes and key-value rows"},
 	RaftEntries: {name: "raft_entries", kind: fixed, min: 16, floor: 16, ceiling: 16, holds: "Recent log entries for followers"},
 	Repair:      {name: "repair", kind: fixed, min: 8, floor: 8, ceiling: 8, holds: "Buffers of the scrubber and of repairs"},
-	RecordCache: {name: "record_cache", kind: cache, min: 16, max: 64, holds: "The tail cache; with `--tier-to`, half caches tiered objects"},
+	RecordCache: {name: "record_cache", kind: cache, min: 16, max: 64, holds: "The tail cache, and in up to half the recent puts of AWS SDKs; with `--tier-to`, half of the rest caches tiered objects"},
 
 	AWSRequests:   {name: "aws_requests", min: 12, max: 64, floor: 21, holds: "Request bodies of the Kinesis API"},
 	Puts:          {name: "puts", min: 8, max: 32, floor: 32, holds: "Unacknowledged batches of gRPC put streams"},

@@ -106,6 +106,19 @@ const (
 	LateMove        Bug = "late-move"          // checkpoints are moved or dropped though they were leased since that was decided
 )
 
+// Bugs of the deduplication of SDK retries.
+const (
+	RetryAnyContent    Bug = "retry-any-content"    // a request with a known invocation ID is a retry whatever its records
+	RetryAnyNumber     Bug = "retry-any-number"     // a request that repeats an attempt number is a retry
+	RetryNotNoted      Bug = "retry-not-noted"      // the number of a retry that stores nothing is not remembered
+	RetryUnclaimed     Bug = "retry-unclaimed"      // a retry does not wait for an attempt that is in flight
+	RetryMarksRejected Bug = "retry-marks-rejected" // the records of a rejected block are remembered as stored
+	RetryLostAtStart   Bug = "retry-lost-at-start"  // a replica that starts or installs a snapshot forgets the calls
+	RetrySkipsParents  Bug = "retry-skips-parents"  // a retry is not looked for in the groups of closed shards
+	RetrySkipsSpans    Bug = "retry-skips-spans"    // a retry is not looked for in the group that its shard has left
+	RetryScattered     Bug = "retry-scattered"      // a retry without keys goes to any shard
+)
+
 // Bugs of the key-value store.
 const (
 	KVBlindBatch   Bug = "kv-blind-batch"   // a condition ignores earlier writes of the same batch of entries

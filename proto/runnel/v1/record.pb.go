@@ -2027,10 +2027,10 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\x05shard\x18\x04 \x01(\rR\x05shard\x12\x15\n" +
 	"\x06age_ms\x18\x05 \x01(\x04R\x05ageMs\x12\x1f\n" +
 	"\vcreated_sec\x18\x06 \x01(\x03R\n" +
-	"createdSec\"d\n" +
+	"createdSec\"j\n" +
 	"\tPutResult\x12/\n" +
 	"\bsequence\x18\x01 \x01(\v2\x13.runnel.v1.SequenceR\bsequence\x12&\n" +
-	"\x05error\x18\x02 \x01(\v2\x10.runnel.v1.ErrorR\x05error\"W\n" +
+	"\x05error\x18\x02 \x01(\v2\x10.runnel.v1.ErrorR\x05errorJ\x04\b\x03\x10\x04\"W\n" +
 	"\x10PutRecordRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12+\n" +
 	"\x06record\x18\x02 \x01(\v2\x13.runnel.v1.PutEntryR\x06record\"D\n" +
@@ -2041,7 +2041,7 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\arecords\x18\x02 \x03(\v2\x13.runnel.v1.PutEntryR\arecords\x12#\n" +
 	"\x04once\x18\x03 \x01(\v2\x0f.runnel.v1.OnceR\x04once\"D\n" +
 	"\x12PutRecordsResponse\x12.\n" +
-	"\aresults\x18\x01 \x03(\v2\x14.runnel.v1.PutResultR\aresults\"\xb0\x02\n" +
+	"\aresults\x18\x01 \x03(\v2\x14.runnel.v1.PutResultR\aresults\"\xb6\x02\n" +
 	"\x10PutStreamRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\tR\x06stream\x12-\n" +
@@ -2052,7 +2052,8 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\n" +
 	"compressed\x18\a \x03(\v2\x1c.runnel.v1.CompressedRecordsR\n" +
 	"compressed\x12!\n" +
-	"\freport_codec\x18\b \x01(\bR\vreportCodec\"A\n" +
+	"\freport_codec\x18\b \x01(\bR\vreportCodecJ\x04\b\t\x10\n" +
+	"\"A\n" +
 	"\x11CompressedRecords\x12\x14\n" +
 	"\x05sizes\x18\x01 \x03(\rR\x05sizes\x12\x16\n" +
 	"\x06frames\x18\x02 \x01(\fR\x06frames\"\xaf\x01\n" +

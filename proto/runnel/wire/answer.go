@@ -14,7 +14,7 @@ import (
 const (
 	answerID, answerResults, answerError          = 1, 2, 3
 	answerForwarded, answerCodec                  = 4, 5
-	resultSequence, resultError                   = 1, 2
+	resultSequence, resultError, resultRepeated   = 1, 2, 3
 	seqCreated, seqPosition, seqArrived, seqShard = 1, 2, 3, 4
 	sequenceMax                                   = 4 * (1 + maxVarint)
 )
@@ -23,6 +23,8 @@ const (
 type PutResult struct {
 	Sequence stream.Sequence
 	Err      *stream.Error
+	// Repeated reports to a forwarding node that an earlier attempt of an AWS SDK's call had stored the record.
+	Repeated bool
 }
 
 // PutAnswer is a PutStreamResponse.
@@ -67,7 +69,11 @@ func appendResult(b []byte, r *PutResult) []byte {
 	at := len(b)
 	b = append(b, tagByte(answerResults, protowire.BytesType), 0, tagByte(resultSequence, protowire.BytesType), 0)
 	b = appendSequence(b, r.Sequence)
-	b[at+1], b[at+3] = byte(len(b)-at-2), byte(len(b)-at-4)
+	b[at+3] = byte(len(b) - at - 4)
+	if r.Repeated {
+		b = appendVarintField(b, resultRepeated, 1)
+	}
+	b[at+1] = byte(len(b) - at - 2)
 	return b
 }
 
@@ -124,6 +130,8 @@ func parseResult(msg []byte) (r PutResult, err error) {
 			err = parseSequence(f.b, &r.Sequence)
 		case f.is(resultError, protowire.BytesType):
 			r.Err, err = parseError(f.b)
+		case f.is(resultRepeated, protowire.VarintType):
+			r.Repeated = f.v != 0
 		}
 		if err != nil {
 			return r, err

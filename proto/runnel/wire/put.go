@@ -16,6 +16,7 @@ const (
 	putID, putStream, putRecords    = 1, 2, 3
 	putAnnounced, putOnce, putTrace = 4, 5, 6
 	putCompressed, putReportCodec   = 7, 8
+	putCalls                        = 9
 	entryKey, entryHash, entryData  = 1, 2, 3
 	hashHi, hashLo                  = 1, 2
 	hashSize                        = 18 // both fields, tags included
@@ -148,6 +149,8 @@ type PutBatch struct {
 	// Compressed holds encoded CompressedRecords messages, whose records follow Entries.
 	Compressed  [][]byte
 	ReportCodec bool
+	// Calls names the AWS SDK calls of records that another node forwards; see docs/format/peer.md.
+	Calls [][]byte
 
 	keys []byte
 	buf  mem.Buffer
@@ -169,14 +172,14 @@ func (p *PutBatch) Free() {
 	}
 	p.buf = nil
 	clear(p.Entries)
-	p.Entries, p.Compressed = p.Entries[:0], nil
+	p.Entries, p.Compressed, p.Calls = p.Entries[:0], nil, nil
 }
 
 func (p *PutBatch) decode(data mem.BufferSlice) error {
 	p.buf = data.MaterializeToBuffer(bufpool.Pool{})
 	p.ID, p.Stream, p.Entries, p.Announced, p.keys = 0, "", p.Entries[:0], 0, p.keys[:0]
 	p.Once, p.IsOnce, p.Trace = stream.Once{}, false, ""
-	p.Compressed, p.ReportCodec = nil, false
+	p.Compressed, p.ReportCodec, p.Calls = nil, false, nil
 	err := p.parse(p.buf.ReadOnlyData())
 	if err != nil {
 		p.Free()
@@ -215,6 +218,8 @@ func (p *PutBatch) parse(msg []byte) error {
 			p.ReportCodec = f.v != 0
 		case f.is(putCompressed, protowire.BytesType) && len(p.Compressed) <= stream.MaxPutRecords: // one too many rejects the batch
 			p.Compressed = append(p.Compressed, f.b)
+		case f.is(putCalls, protowire.BytesType) && len(p.Calls) <= stream.MaxPutRecords: // likewise
+			p.Calls = append(p.Calls, f.b)
 		case f.is(putRecords, protowire.BytesType):
 			if err := p.entry(f.b); err != nil {
 				return err

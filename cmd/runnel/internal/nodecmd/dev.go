@@ -172,7 +172,7 @@ func startNode(ctx context.Context, std process, cfg *config.Node, nc node.Confi
 	b := &nc.Broker
 	b.Account, b.Region, b.Quotas, b.LifecycleDelay = cfg.Account, cfg.Region, cfg.Quotas, cfg.LifecycleDelay
 	b.UnlimitedConsumers = cfg.Unlimited
-	b.ShardLimit, b.TrimAfterClockJump = cfg.ShardLimit, cfg.TrimAfterClockJump
+	b.ShardLimit, b.TrimAfterClockJump, b.StoreRetries = cfg.ShardLimit, cfg.TrimAfterClockJump, !cfg.DedupRetries
 	b.Packing = coalesce.PackingFrom(cfg.PackFrom)
 	b.ScrubPeriod, b.ScrubTierRate, b.VerifyTierRate = cfg.ScrubPeriod, cfg.ScrubTierRate, cfg.VerifyTierRate
 	nc.TierTo, b.TierLocalBytes, b.TierLocalAge = cfg.Tier.To, cfg.Tier.LocalBytes, cfg.Tier.LocalAge

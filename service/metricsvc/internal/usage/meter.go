@@ -90,7 +90,7 @@ func (m *Meter) Drain(visit func(series.Datum)) {
 func (m *Meter) streamPut(name string, records []stream.PutRecord, results []stream.PutResult, err error) {
 	var stored, bytes, throttled int
 	for i := range results {
-		if results[i].Err == nil {
+		if results[i].Err == nil && !results[i].Repeated {
 			stored++
 			bytes += len(records[i].Data) + len(records[i].PartitionKey)
 		} else if stream.CodeOf(results[i].Err) == stream.CodeThroughputExceeded {
