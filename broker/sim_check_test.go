@@ -32,7 +32,9 @@ type simRegister struct {
 
 	replaced int // nodes whose disk was lost
 
-	once, doubted int // batches that were stored once; of which that was in doubt
+	once, doubted int       // batches that were stored once; of which that was in doubt
+	retried       int       // records that a second attempt of an SDK call has acknowledged
+	brokers       []*Broker // of all lives
 }
 
 type simShard struct {
@@ -48,6 +50,7 @@ type simPlace struct {
 type simRecord struct {
 	stream          string
 	stored, refused bool
+	mayRepeat       bool // the cluster was allowed to store its retry again
 	at              simPlace
 	arrivedSec      int64
 }
@@ -160,7 +163,7 @@ func (r *simRegister) complete(reader, name string, got map[simPlace]uint64, now
 	promised := r.kept[name].at(now)
 	at := map[uint64]simPlace{}
 	for place, number := range got {
-		if other, ok := at[number]; ok {
+		if other, ok := at[number]; ok && !r.records[number].mayRepeat {
 			r.failLocked("record %d is at %v and at %v", number, other, place)
 		}
 		at[number] = place
@@ -171,6 +174,9 @@ func (r *simRegister) complete(reader, name string, got map[simPlace]uint64, now
 		}
 		place, there := at[uint64(number)]
 		if !there && rec.mayBeGone(promised) {
+			continue
+		}
+		if again, ok := got[rec.at]; rec.mayRepeat && (ok && again == uint64(number) || rec.mayBeGone(promised)) {
 			continue
 		}
 		if place != rec.at {

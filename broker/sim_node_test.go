@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/internal/core/invocation"
 	"github.com/runnel-io/runnel/internal/core/tier"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/internal/testkit/blockmix"
@@ -94,6 +95,9 @@ func (n *simNode) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	n.w.register.mu.Lock()
+	n.w.register.brokers = append(n.w.register.brokers, b)
+	n.w.register.mu.Unlock()
 	v.broker.Store(b)
 	return nil
 }
@@ -202,7 +206,10 @@ func lost(begun bool, err error) error {
 }
 
 func (p simPeer) Put(ctx context.Context, name string, records []PutRecord) ([]PutResult, error) {
-	return p.put(ctx, records, func(ctx context.Context, b Local, own []PutRecord) ([]PutResult, error) { return b.Put(ctx, name, own) })
+	call := invocation.CallFrom(ctx)
+	return p.put(ctx, records, func(ctx context.Context, b Local, own []PutRecord) ([]PutResult, error) {
+		return b.Put(invocation.WithCall(ctx, call), name, own)
+	})
 }
 
 func (p simPeer) PutOnce(ctx context.Context, name string, once stream.Once, records []PutRecord) ([]PutResult, error) {

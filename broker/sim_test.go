@@ -106,6 +106,7 @@ type simTally struct {
 	Dozes, Trimmed                     int // times after which segments had expired; segments
 	Compared                           int // states of two replicas at the same index
 	Once, Doubted                      int // batches that were stored once; of which that was in doubt
+	Retried                            int // records that two attempts of an SDK call have acknowledged
 	Partial                            int // snapshots that were installed and had left out closed segments
 	ShardMoves                         int
 	Forms                              simForms
@@ -136,6 +137,7 @@ func (y *simTally) add(o simTally) {
 	y.Compared += o.Compared
 	y.Once += o.Once
 	y.Doubted += o.Doubted
+	y.Retried += o.Retried
 	y.Partial += o.Partial
 	y.ShardMoves += o.ShardMoves
 	y.Forms.add(o.Forms)
@@ -174,6 +176,9 @@ func (y *simTally) check(t *testing.T) {
 	}
 	if y.Once < 10*cuts || y.Doubted < y.Once/10 {
 		t.Errorf("only %d batches were stored once, %d of them in doubt, amid %d faults", y.Once, y.Doubted, faults)
+	}
+	if y.Retried < 5*cuts {
+		t.Errorf("only %d records were retried by an SDK amid %d faults", y.Retried, faults)
 	}
 	if y.Dozes < y.Partitions/10 || y.Trimmed < y.Dozes || y.Compared < y.Partitions {
 		t.Errorf("only %d segments were trimmed in %d times, and %d states compared amid %d partitions", y.Trimmed, y.Dozes, y.Compared, y.Partitions)
@@ -258,6 +263,8 @@ func (w *simWorld) run(seed uint64) (simTally, *simHistory, error) {
 		}
 		w.load.Go(w.produce)
 		w.load.Go(w.produce)
+		w.load.Go(w.retryCalls)
+		w.load.Go(w.retryCalls)
 		w.load.Go(w.read)
 		w.load.Go(w.read)
 		for _, anyReplica := range []bool{false, true, true} {
@@ -292,7 +299,7 @@ func (w *simWorld) run(seed uint64) (simTally, *simHistory, error) {
 	w.tally.Trimmed, w.tally.Compared = w.states.trims, w.states.compared
 	w.tally.Forms, w.tally.ShardMoves = w.register.seenForms(), int(w.shardMoves.Load())
 	w.tally.Stored = w.states.stored()
-	w.tally.Once, w.tally.Doubted = w.register.once, w.register.doubted
+	w.tally.Once, w.tally.Doubted, w.tally.Retried = w.register.once, w.register.doubted, w.register.retried
 	w.tally.Acknowledged, w.tally.Read, w.tally.Changed = w.register.acks, w.register.reads, w.register.changes
 	if err = errors.Join(w.register.errors(), err); err != nil {
 		w.t.Logf("%s", &w.log)

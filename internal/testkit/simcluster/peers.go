@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/core/invocation"
 	"github.com/runnel-io/runnel/raftlog/simnet"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -57,9 +58,9 @@ func remote[T any](ctx context.Context, p peer, f func(context.Context, broker.L
 }
 
 func (p peer) Put(ctx context.Context, name string, records []broker.PutRecord) ([]broker.PutResult, error) {
-	records = slices.Clone(records)
+	records, call := slices.Clone(records), invocation.CallFrom(ctx)
 	return remote(ctx, p, func(ctx context.Context, b broker.Local) ([]broker.PutResult, error) {
-		return b.Put(ctx, name, records)
+		return b.Put(invocation.WithCall(ctx, call), name, records)
 	})
 }
 
