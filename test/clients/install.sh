@@ -15,7 +15,7 @@ fi
 missing=()
 python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv python3-pip)
 command -v npm >/dev/null || missing+=(nodejs npm)
-if [[ $suites =~ \ (java|flink|iceberg|kcl) ]]; then
+if [[ $suites =~ \ (java|flink|iceberg|kcl|retries) ]]; then
 	command -v javac >/dev/null || missing+=(default-jdk-headless)
 	command -v mvn >/dev/null || missing+=(maven)
 fi
@@ -82,6 +82,14 @@ kclpy() { # only unpacked: installing it would download the daemon's jars again,
 	tar -xzf "$to"/amazon_kclpy-*.tar.gz -C "$to" --strip-components 1 --wildcards '*/amazon_kclpy/*'
 	cp "$pins" "$to/requirements.txt"
 }
+retries_go() { # the program in retries/$1, as bin/clients/retries/$2
+	go build -C "$here/retries" -o "$PWD/bin/clients/retries/$2" "./$1"
+}
+retries_java() {
+	local to=bin/clients/retries
+	jars retries "$here/retries/java"
+	javac -J-XX:TieredStopAtLevel=1 -proc:none -cp "$to/jars/*" -d "$to/classes" "$here/retries/java/Producer.java"
+}
 needed_by() { # runs a command if a suite that matches the pattern $1 is selected
 	if [[ $suites =~ \ ($1)\  ]]; then "${@:2}"; fi
 }
@@ -89,6 +97,7 @@ needed_by() { # runs a command if a suite that matches the pattern $1 is selecte
 from_conda_and_npm() {
 	needed_by 'python|terraform' programs
 	needed_by js packages "$here/js"
+	needed_by retries packages "$here/retries/js"
 }
 from_pypi() {
 	environment python "$here/requirements.txt"
@@ -105,6 +114,8 @@ from_pypi() {
 from_go_proxy() {
 	needed_by go go mod download
 	needed_by go-consumers go -C "$here/goconsumers" mod download
+	needed_by 'python|retries' retries_go proxy proxy
+	needed_by retries retries_go go producer
 }
 from_maven() {
 	needed_by java maven_tests "$here/java"
@@ -115,6 +126,7 @@ from_maven() {
 	needed_by kcl2 kcl v2 "$here"/kcl/scheduler/*.java
 	needed_by 'kcl3|kcl-failover' kcl v3 "$here"/kcl/scheduler/*.java
 	needed_by kcl-python jars kcl-multilang "$here/kcl/multilang"
+	needed_by retries retries_java
 }
 
 # Each package manager runs once at a time, because its cache is not safe for concurrent use.

@@ -221,6 +221,11 @@ var parts = []part{
 		server: everyService, files: append(clientFiles("js", "java", "goconsumers", "consumers", "groups"), "examples/python", "proto", "docs/migrating.md"),
 	},
 	{
+		name: "clients-retries", about: "that the retries of four AWS SDKs are stored once while responses are lost and leaders are killed",
+		command: "test/clients/run.sh bin/runnel retries",
+		server:  []string{"delivery", "bucket", "identity"}, files: clientFiles("retries"),
+	},
+	{
 		name: "clients-tools", about: "Terraform's AWS provider, Flink, the Kinesis Producer Library and pyiceberg",
 		command: "test/clients/run.sh bin/runnel terraform flink iceberg", server: everyService,
 		files: append(clientFiles("terraform", "flink", "iceberg"), "docs/migrating.md"),
