@@ -23,6 +23,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/streamcopy"
 	"github.com/runnel-io/runnel/broker/internal/streamimport"
 	"github.com/runnel-io/runnel/broker/internal/throttle"
+	"github.com/runnel-io/runnel/broker/internal/undo"
 	"github.com/runnel-io/runnel/broker/internal/unread"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
@@ -49,6 +50,7 @@ type Broker struct {
 	balance     *balance.Service
 	caps        *capping.Service
 	unread      *unread.Service
+	undo        *undo.Service
 	ingest      *ingest.Service
 	fetch       *fetch.Service
 	coordinator *coordinator.Service
@@ -86,6 +88,7 @@ func Open(ctx context.Context, cfg Config, deps Deps) (*Broker, error) {
 	b.cluster.Go(func() { b.cleanupLoop(running) })
 	b.cluster.Go(func() { b.caps.Run(running) })
 	b.cluster.Go(func() { b.unread.Run(running) })
+	b.cluster.Go(func() { b.undo.Run(running) })
 	b.cluster.Go(func() { deliveries.New(b.cluster, b.control, b.coordinator).Run(running) })
 	if !b.cluster.Standalone() {
 		b.cluster.Go(func() { b.controller.Run(running) })
@@ -132,7 +135,9 @@ func assemble(cfg Config, deps Deps) *Broker {
 	})
 	b.unread = unread.New(b.groups, b.control, b.fetch.Views())
 	b.groups.BeforeCrowdedTrim = b.unread.BeforeCrowdedTrim
-	b.caps = capping.New(b.groups, b.control, b.unread)
+	b.undo = undo.New(b.groups, b.control, b.unread, cfg.ShardLimit)
+	b.groups.HoldsCrowdedTrim = b.undo.HoldsCrowdedTrim
+	b.caps = capping.New(b.groups, b.control, b.unread, b.undo)
 	b.ingest = ingest.New(b.groups, b.throttle, b.keys, ingest.Config{
 		InFlightBytes: cfg.InFlightBytes, ParkedBytes: cfg.ParkedBytes, ReshardTimeout: cfg.reshardTimeout, Caps: b.caps, StoreRetries: cfg.StoreRetries,
 		Peer: func(node string) ingest.Peer { return deps.Peers.Peer(node) },
@@ -170,6 +175,9 @@ func (b *Broker) Cluster() *cluster.Cluster { return b.cluster }
 
 // Repair returns the part of the broker that finds and repairs damaged data.
 func (b *Broker) Repair() *repair.Service { return b.repair }
+
+// Undo returns the part of the broker that undoes deletions and retention cuts.
+func (b *Broker) Undo() *undo.Service { return b.undo }
 
 // Account returns the ID of the default account.
 func (b *Broker) Account() string { return b.cfg.Account }

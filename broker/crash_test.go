@@ -147,6 +147,13 @@ func operations() []operation {
 		}},
 		{"delete", "delete", false, with(3), func(n *node) error { return n.DeleteStream(testContext(n.t), "s", false) }, func(n *node) {
 			n.gone("s")
+			if _, err := n.Undo().Undelete(testContext(n.t), "s", 0, "s"); err != nil {
+				n.t.Fatal(err)
+			}
+			kept(3)(n)
+		}},
+		{"purge", "delete", false, with(3), func(n *node) error { return n.Undo().DeleteAtOnce(testContext(n.t), "s") }, func(n *node) {
+			n.gone("s")
 			wantErased(n, 1)
 			n.create("s", 1)
 			if left := n.readStream("s"); len(left) != 0 {

@@ -336,7 +336,7 @@ func expireSpansWithACrash(t *testing.T, at fault.Point) {
 		}
 		m.must(m.DeleteStream(testContext(t), "s", false))
 		m.gone("s")
-		pass(time.Hour)
+		pass(25 * time.Hour) // the undo period
 		for _, g := range m.groups.All() {
 			if left := g.Machine.Shards(); len(left) > 0 {
 				t.Errorf("group %d keeps %+v", g.ID, left)

@@ -170,7 +170,7 @@ func TestPutsToAStreamThatGoes(t *testing.T) {
 	token := n.iterator("s", 0, From{Kind: TrimHorizon})
 	w := newWriter(n, "s")
 	testenv.Eventually(t, "a put", func() bool { return len(w.acknowledged()) > 0 })
-	if err := n.DeleteStream(testContext(t), "s", false); err != nil {
+	if err := n.Undo().DeleteAtOnce(testContext(t), "s"); err != nil {
 		t.Fatal(err)
 	}
 	n.gone("s")
@@ -236,6 +236,7 @@ func TestAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.gone("old")
+	testenv.Eventually(t, "the purge of the deleted stream", func() bool { return len(n.meta.Deleted()) == 0 })
 	wantErased(n, 2)
 	free.Store(1 << 40)
 	testenv.Eventually(t, "a put", func() bool { return put() == nil })

@@ -47,7 +47,12 @@ func (m *moving) send(c *sdkCall, number uint16) []PutResult {
 
 func (m *moving) wantRecords(what, name string, want int) {
 	m.t.Helper()
-	if got := len(m.readStream(name)); got != want {
+	got := 0
+	for _, sh := range m.shards(name, ShardFilter{}) {
+		records, _ := m.readShard(m.iterator(name, sh.ID.Index, From{Kind: TrimHorizon}))
+		got += len(records)
+	}
+	if got != want {
 		m.t.Fatalf("%s: the stream has %d records, want %d", what, got, want)
 	}
 }

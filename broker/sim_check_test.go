@@ -34,6 +34,7 @@ type simRegister struct {
 
 	once, doubted int       // batches that were stored once; of which that was in doubt
 	retried       int       // records that a second attempt of an SDK call has acknowledged
+	undeleted     int       // streams that came back with all their records
 	brokers       []*Broker // of all lives
 }
 

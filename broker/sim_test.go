@@ -107,6 +107,7 @@ type simTally struct {
 	Compared                           int // states of two replicas at the same index
 	Once, Doubted                      int // batches that were stored once; of which that was in doubt
 	Retried                            int // records that two attempts of an SDK call have acknowledged
+	Undeleted                          int // streams
 	Partial                            int // snapshots that were installed and had left out closed segments
 	ShardMoves                         int
 	Forms                              simForms
@@ -138,6 +139,7 @@ func (y *simTally) add(o simTally) {
 	y.Once += o.Once
 	y.Doubted += o.Doubted
 	y.Retried += o.Retried
+	y.Undeleted += o.Undeleted
 	y.Partial += o.Partial
 	y.ShardMoves += o.ShardMoves
 	y.Forms.add(o.Forms)
@@ -179,6 +181,9 @@ func (y *simTally) check(t *testing.T) {
 	}
 	if y.Retried < 5*cuts {
 		t.Errorf("only %d records were retried by an SDK amid %d faults", y.Retried, faults)
+	}
+	if y.Undeleted < y.Partitions/10 {
+		t.Errorf("only %d streams were undeleted amid %d partitions", y.Undeleted, y.Partitions)
 	}
 	if y.Dozes < y.Partitions/10 || y.Trimmed < y.Dozes || y.Compared < y.Partitions {
 		t.Errorf("only %d segments were trimmed in %d times, and %d states compared amid %d partitions", y.Trimmed, y.Dozes, y.Compared, y.Partitions)
@@ -270,6 +275,7 @@ func (w *simWorld) run(seed uint64) (simTally, *simHistory, error) {
 		for _, anyReplica := range []bool{false, true, true} {
 			w.load.Go(func() { w.follow(anyReplica) })
 		}
+		w.load.Go(w.undoDeletions)
 		w.load.Go(w.change)
 		w.load.Go(w.moveShards)
 		w.load.Go(w.consume)
@@ -298,6 +304,7 @@ func (w *simWorld) run(seed uint64) (simTally, *simHistory, error) {
 	w.tally.Near, w.tally.Partial = w.register.near, int(w.partial.Load())
 	w.tally.Trimmed, w.tally.Compared = w.states.trims, w.states.compared
 	w.tally.Forms, w.tally.ShardMoves = w.register.seenForms(), int(w.shardMoves.Load())
+	w.tally.Undeleted = w.register.undeleted
 	w.tally.Stored = w.states.stored()
 	w.tally.Once, w.tally.Doubted, w.tally.Retried = w.register.once, w.register.doubted, w.register.retried
 	w.tally.Acknowledged, w.tally.Read, w.tally.Changed = w.register.acks, w.register.reads, w.register.changes

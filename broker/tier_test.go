@@ -120,7 +120,7 @@ func TestTierSizeBudget(t *testing.T) {
 			return s.LocalBytes <= budget && s.LocalBytes > budget/2 && s.PendingBytes == 0
 		})
 		n.hasAllRecords()
-		n.must(n.DeleteStream(t.Context(), "s", false))
+		n.must(n.Undo().DeleteAtOnce(t.Context(), "s"))
 		n.after(0, "no objects of the deleted stream", n.empty)
 	})
 }

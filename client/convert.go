@@ -39,6 +39,7 @@ func streamInfo(m *runnelv1.Stream) StreamInfo {
 		Mode: Mode(m.GetMode()), Created: timeOf(m.GetCreatedMs()), RetentionHours: int(m.GetRetentionHours()),
 		OpenShards: int(m.GetOpenShards()), MaxRecordBytes: int(m.GetMaxRecordBytes()), Stale: m.GetStale(),
 		WarmMiBps: int(m.GetWarmMibps()), AutoKeys: m.GetDistribution() == runnelv1.RecordDistribution_RECORD_DISTRIBUTION_AUTO,
+		Protected: m.GetProtected(),
 	}
 }
 

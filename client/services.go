@@ -51,13 +51,13 @@ func (s serviceConn) Invoke(ctx context.Context, method string, req, resp any, o
 		*runnelv1.ListApplicationsRequest, *runnelv1.DescribeApplicationRequest, *runnelv1.ListChartsRequest,
 		*runnelv1.DescribeQueueRequest, *runnelv1.ListQueuesRequest, *runnelv1.GetQueueStatsRequest,
 		*runnelv1.GetStreamSizeRequest, *runnelv1.ListStreamSizesRequest, *runnelv1.ListCapsRequest, *runnelv1.GetCompressionRequest,
-		*runnelv1.GetMirrorRequest, *runnelv1.ListMirrorsRequest:
+		*runnelv1.GetMirrorRequest, *runnelv1.ListMirrorsRequest, *runnelv1.ListKeptRequest, *runnelv1.GetUndoPeriodRequest:
 		run = s.c.look
 	case *runnelv1.FreezeStreamsRequest, *runnelv1.PinGroupRequest, *runnelv1.ListSegmentsRequest,
 		*runnelv1.ReadRowsRequest, *runnelv1.ReleaseGroupRequest:
 		run = s.c.look // but not ThawStreams, which can succeed only once
 	case *runnelv1.SetCapRequest, *runnelv1.SetCompressionRequest, *runnelv1.PauseMirrorRequest, *runnelv1.ResumeMirrorRequest,
-		*runnelv1.AbortMirrorPromotionRequest:
+		*runnelv1.AbortMirrorPromotionRequest, *runnelv1.ProtectStreamRequest, *runnelv1.UnprotectStreamRequest, *runnelv1.SetUndoPeriodRequest:
 		run = s.c.repeatable(0)
 	case *runnelv1.CreateMirrorRequest, *runnelv1.UpdateMirrorRequest, *runnelv1.PromoteMirrorRequest, *runnelv1.CopyMirrorLeasesRequest:
 		run = s.c.repeatable(2 * time.Minute) // they wait for the mirror's source

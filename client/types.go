@@ -53,6 +53,7 @@ type StreamInfo struct {
 	WarmMiBps      int  // see Client.SetWarmThroughput
 	AutoKeys       bool // see Client.SetAutoKeys
 	Stale          bool // the responding node had no leader, so this may be out of date
+	Protected      bool // see Client.SetProtected
 }
 
 // ShardInfo describes a shard.

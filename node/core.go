@@ -47,6 +47,7 @@ func (c core) Register(r *service.Registry) error {
 	operatorapi.RegisterBalance(r, n.broker)
 	operatorapi.RegisterCaps(r, n.broker, home)
 	operatorapi.RegisterCompression(r, n.broker, home)
+	operatorapi.RegisterUndo(r, n.broker, home, n.guard().Decides())
 	operatorapi.RegisterRepair(r, n.broker, home)
 	operatorapi.RegisterStreamRestore(r, n.broker)
 	operatorapi.RegisterStrictAuth(r, n.agreement.auth)

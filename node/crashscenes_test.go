@@ -399,6 +399,14 @@ func crashInOperations(t *testing.T, otherRole bool) {
 		{[]fault.Point{fault.SealingSet, fault.SealingRecorded}, true, func(ctx context.Context, b *broker.Broker, name string) error {
 			return b.StartEncryption(ctx, name, keyring.DefaultAlias)
 		}},
+		{[]fault.Point{fault.KeepSent, fault.KeepRecorded}, true, func(ctx context.Context, b *broker.Broker, name string) error {
+			if err := b.DeleteStream(ctx, name, false); err != nil {
+				return err
+			}
+			c.quiet(name)
+			_, err := b.Undo().Undelete(ctx, name, 0, name)
+			return err
+		}},
 		{[]fault.Point{fault.DeleteShards, fault.DeleteRecorded}, true, func(ctx context.Context, b *broker.Broker, name string) error {
 			return b.DeleteStream(ctx, name, false)
 		}},

@@ -40,6 +40,8 @@ type StreamInfo struct {
 	Stale bool `json:"Stale"`
 	// Queues is the number of queues on the stream. Only the Kinesis API reports it.
 	Queues int `json:"Queues,omitempty"`
+	// Protected is set if deleting the stream and shortening its retention fail.
+	Protected bool `json:"Protected,omitempty"`
 }
 
 // ShardInfo describes a shard at one moment.

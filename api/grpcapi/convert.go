@@ -100,6 +100,7 @@ func streamMessage(i broker.StreamInfo) *runnelv1.Stream {
 		Id: uint64(i.ID), Name: i.Name, Arn: i.ARN, Status: statuses[i.Status], CreatedMs: i.CreatedMs,
 		RetentionHours: clamp(i.RetentionHours), OpenShards: clamp(i.OpenShards), Mode: i.Mode,
 		MaxRecordBytes: clamp(i.MaxRecordBytes), WarmMibps: clamp(i.WarmMiBps), Distribution: distribution, Stale: i.Stale,
+		Protected: i.Protected,
 	}
 }
 

@@ -97,6 +97,14 @@ func samples() []Command {
 		&SetRole{Stream: 7, From: mirror.Stopped, To: mirror.Writable, By: "n"},
 		&ConfirmStrictAuth{Node: "n", Start: 5},
 		&RequireStrictAuth{On: true},
+		&SetUndoPeriod{Ms: 5},
+		&SetProtection{Name: "n", On: true},
+		&DeleteAtOnce{DeleteStream{Name: "n", EnforceConsumers: true, DueMs: 5}},
+		&Undelete{Stream: 7, Name: "n", Limits: l},
+		&RestoreRetention{Name: "n"},
+		&KeepDone{Stream: 7, Epoch: 5},
+		&PurgeKept{Stream: 7, Epoch: 5},
+		&Purged{Stream: 7},
 	}
 }
 

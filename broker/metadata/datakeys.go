@@ -121,7 +121,7 @@ func (m *Machine) withDataKey(s *Stream, wrapped []byte) []DataKey {
 	if len(keys) > 0 {
 		next = keys[len(keys)-1].Number + 1
 	}
-	for len(keys) > 1 && keys[1].SinceMs+lateMs+int64(s.RetentionHours)*msPerHour < now {
+	for len(keys) > 1 && keys[1].SinceMs+lateMs+int64(s.storedHours())*msPerHour < now {
 		keys = keys[1:]
 	}
 	return append(slices.Clone(keys), DataKey{Number: next, SinceMs: now, Wrapped: wrapped})

@@ -88,6 +88,14 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 		"07" + "0200" + name,
 		name + "05",
 		"01",
+		"05",
+		name + "01",
+		name + "01" + "05",
+		"07" + name + limits,
+		name,
+		"0705",
+		"0705",
+		"07",
 	}
 	for i, c := range samples() {
 		head := "01" + hex.EncodeToString([]byte{specOf(c).number}) + "d209"
@@ -153,7 +161,7 @@ func TestRowsWithUnknownValuesAreRefused(t *testing.T) {
 		"status 0":     stream1(func(s *Stream) { s.Status = 0 }),
 		"status 5":     stream1(func(s *Stream) { s.Status = 5 }),
 		"operation 0":  stream1(func(s *Stream) { s.Op.Kind = 0 }),
-		"operation 11": stream1(func(s *Stream) { s.Op.Kind = 11 }),
+		"operation 12": stream1(func(s *Stream) { s.Op.Kind = 12 }),
 		"step 0":       stream1(func(s *Stream) { s.Op.Step = 0 }),
 		"step 6":       stream1(func(s *Stream) { s.Op.Step = 6 }),
 	} {

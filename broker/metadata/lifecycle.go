@@ -43,6 +43,9 @@ func errRescaling(s *Stream) *stream.Error {
 	if s.Op.Kind == OpRole || s.copying() {
 		return stream.Wrap(stream.CodeUnavailable, &Rescaling{s.ID}, "a mirror is changing the stream")
 	}
+	if s.Op.Kind == OpKeep {
+		return stream.Wrap(stream.CodeUnavailable, &Rescaling{s.ID}, "records that the stream has kept since a retention cut are being purged")
+	}
 	if s.Op.Kind == OpMove {
 		return stream.Wrap(stream.CodeUnavailable, &Rescaling{s.ID}, "shards of the stream are moving to other groups")
 	}
@@ -120,13 +123,18 @@ func (m *Machine) checkGroups(groups ...uint32) *stream.Error {
 	return nil
 }
 
-func (m *Machine) deleteStream(c *DeleteStream) *stream.Error {
+func (m *Machine) deleteStream(c *DeleteStream) *stream.Error { return m.beginDeletion(c, true) }
+
+func (m *Machine) beginDeletion(c *DeleteStream, mayKeep bool) *stream.Error {
 	old, err := m.byName(c.Name)
 	if err != nil {
 		return err
 	}
 	if old.Status != Active && old.Status != Creating {
 		return m.cfg.Account.NotActive(c.Name, old.Status)
+	}
+	if old.settings.Protected && !old.Restoring() { // a failed restore deletes its stream
+		return ErrProtected(c.Name, "be deleted")
 	}
 	if old.settings.Queues > 0 {
 		return m.cfg.Account.hasQueues(old.Name, old.settings.Queues)
@@ -138,6 +146,13 @@ func (m *Machine) deleteStream(c *DeleteStream) *stream.Error {
 		return m.cfg.Account.hasChannel(c.Name, channel.Name)
 	}
 	s := old.clone()
+	if mayKeep && m.keeps(old) {
+		s = m.withKept(old, func(k *Kept) {
+			if k.DeletedMs = m.sys.timeMs; old.Op != nil && old.Op.Kind != OpKeep { // the deletion sends all of Kept
+				k.Interrupted = old.Op
+			}
+		})
+	}
 	s.Status = Deleting
 	s.Op = &Operation{Kind: OpDelete, Step: StepData, DueMs: c.DueMs}
 	m.put(old, s)
@@ -158,13 +173,19 @@ func (m *Machine) removed(c *Removed) *stream.Error {
 	delete(m.streams, s.ID)
 	delete(m.names, s.Name)
 	m.gone = append(m.gone, s)
-	lo, hi := key.MetaShardBounds(s.ID)
-	m.batch.DeleteRange(lo, hi)
-	lo, hi = key.MetaConsumerBounds(s.ID)
-	m.batch.DeleteRange(lo, hi)
-	m.batch.Delete(key.MetaSettings(s.ID))
-	m.batch.Delete(key.MetaStream(s.ID))
+	if s.settings.Kept.DeletedMs != 0 {
+		m.setAside(s.clone())
+	} else {
+		m.deleteRows(s.ID)
+	}
 	return nil
+}
+
+func (m *Machine) deleteRows(id stream.StreamID) {
+	m.batch.DeleteRange(key.MetaShardBounds(id))
+	m.batch.DeleteRange(key.MetaConsumerBounds(id))
+	m.batch.Delete(key.MetaSettings(id))
+	m.batch.Delete(key.MetaStream(id))
 }
 
 func (m *Machine) setRetention(c *SetRetention, answer *any) *stream.Error {
@@ -182,13 +203,15 @@ func (m *Machine) setRetention(c *SetRetention, answer *any) *stream.Error {
 		return errRescaling(old)
 	case c.Hours < old.RetentionHours && !c.MayDecrease:
 		return m.reject(c.Name).RetentionShrinks(c.Hours, old.RetentionHours)
+	case c.Hours < old.RetentionHours && old.settings.Protected:
+		return ErrProtected(c.Name, "get a shorter retention")
 	case c.Hours > old.RetentionHours && !c.MayIncrease:
 		return m.reject(c.Name).RetentionGrows(c.Hours, old.RetentionHours)
 	case c.Hours == old.RetentionHours:
 		*answer = &RetentionAnswer{Stream: old.ID}
 		return nil
 	}
-	s := old.clone()
+	s := m.beforeRetention(old, c.Hours)
 	s.Status = Updating
 	s.Op = &Operation{Kind: OpRetention, Step: StepData, DueMs: c.DueMs, Hours: c.Hours}
 	m.put(old, s)
@@ -268,7 +291,7 @@ func (m *Machine) forget(c *Forget) *stream.Error {
 		if !ok {
 			continue // done before
 		}
-		if sh.Phase != Closed || sh.ClosedMs >= old.HorizonMs(m.sys.timeMs) {
+		if sh.Phase != Closed || sh.ClosedMs >= old.StoredHorizonMs(m.sys.timeMs) {
 			return errStale("forgetting", c.Stream)
 		}
 		drop[index] = true

@@ -44,6 +44,9 @@ type Machine struct {
 	changed  []stream.StreamID // since the last Published
 	gone     []*Stream
 
+	deleted        map[stream.StreamID]*Stream // kept or being purged; they are not in streams
+	deletedChanged bool                        // since the last Published
+
 	commitment  Commitment
 	keys        map[string]*AccessKey
 	changedKeys []string // since the last Published
@@ -75,6 +78,9 @@ type view struct {
 	byName sync.Map // string -> *Stream
 	byID   sync.Map // stream.StreamID -> *Stream
 
+	deleted atomic.Pointer[[]*Stream]
+	moving  sync.RWMutex // held while streams pass between byID and deleted
+
 	commitment atomic.Pointer[Commitment]
 	onDemand   atomic.Int64
 	keys       sync.Map // string -> *AccessKey
@@ -100,6 +106,7 @@ func New(cfg Config) *Machine {
 	m.reset()
 	m.view.sys.Store(&systemView{topology: m.topology})
 	m.view.loads.Store(&[]int{})
+	m.view.deleted.Store(&[]*Stream{})
 	m.view.freeze.Store(&freeze{})
 	m.view.commitment.Store(&Commitment{})
 	m.view.deliveries.Store(&Deliveries{superseded: make(chan struct{})})
@@ -113,6 +120,7 @@ func (m *Machine) reset() {
 	m.freeze = freeze{}
 	m.streams = make(map[stream.StreamID]*Stream)
 	m.names = make(map[string]stream.StreamID)
+	m.deleted, m.deletedChanged = make(map[stream.StreamID]*Stream), true
 	m.tombs = nil
 	m.charged, m.creating, m.onDemand, m.loads = 0, 0, 0, nil
 	m.commitment, m.keys = Commitment{}, make(map[string]*AccessKey)
@@ -140,7 +148,7 @@ func (m *Machine) Restore(r storage.Reader) error {
 		return err
 	}
 	for _, restore := range []func(storage.Reader) error{
-		m.restoreAuth, m.restoreGroupKinds, m.restoreSettings, m.restoreConsumers, m.restoreCommitment, m.restoreKeys, m.restoreTombstones, m.restoreDeliveries, m.restoreDocuments,
+		m.restoreAuth, m.restoreUndoPeriod, m.restoreGroupKinds, m.restoreSettings, m.restoreConsumers, m.restoreCommitment, m.restoreKeys, m.restoreTombstones, m.restoreDeliveries, m.restoreDocuments,
 	} {
 		if err := restore(r); err != nil {
 			return err
@@ -160,10 +168,12 @@ func (m *Machine) restoreStreams(r storage.Reader) error {
 		if err != nil {
 			return err
 		}
+		if m.streams[id] = s; s.isSetAside() { // replaceView moves it when its other rows have been read
+			return nil
+		}
 		if other, ok := m.names[s.Name]; ok {
 			return fmt.Errorf("stream incarnations %d and %d are both named %q", other, id, s.Name)
 		}
-		m.streams[id] = s
 		m.names[s.Name] = id
 		return nil
 	})
@@ -215,6 +225,11 @@ func (m *Machine) replaceView() error {
 	for _, id := range m.ids() {
 		s := m.streams[id]
 		s.remap()
+		if s.isSetAside() {
+			m.deleted[id] = s
+			delete(m.streams, id)
+			continue
+		}
 		if s.Status != Creating && s.Status != Deleting && !s.tiles() {
 			return fmt.Errorf("the open shards of stream incarnation %d do not tile the hash space", id)
 		}
@@ -339,6 +354,8 @@ func (m *Machine) publish() {
 	m.publishKeys()
 	m.publishDocuments() // first: a reader that sees a delivery stream must also see that it is paused
 	m.publishDeliveries()
+	m.view.moving.Lock()
+	m.publishDeleted()
 	for _, s := range m.gone {
 		m.view.remove(s)
 	}
@@ -353,6 +370,7 @@ func (m *Machine) publish() {
 			pending = append(pending, id)
 		}
 	}
+	m.view.moving.Unlock()
 	m.changed, m.gone = m.changed[:0], nil
 	if len(pending) > 0 && m.cfg.Changed != nil {
 		m.cfg.Changed(pending)

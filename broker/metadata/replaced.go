@@ -33,7 +33,7 @@ func (m *Machine) older(d *Delivery) (kept []Replaced) {
 	}
 	hours := int64(olderMarginHours)
 	if source, err := m.byName(d.Source); err == nil {
-		hours += int64(source.RetentionHours)
+		hours += int64(source.storedHours())
 	}
 	bytes := 0
 	for _, r := range append([]Replaced{{d.Previous, d.UpdatedMs}}, d.Older...) {

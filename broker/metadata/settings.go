@@ -80,6 +80,9 @@ type Settings struct {
 	// for the founding groups. It never changes.
 	LastCoordinator uint32
 	Mirror          mirror.Role `json:",omitzero"`
+	// Protected makes deleting the stream and shortening its retention fail.
+	Protected bool `json:",omitzero"`
+	Kept      Kept `json:",omitzero"`
 }
 
 // newSettings are what a new stream begins with.

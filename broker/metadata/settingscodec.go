@@ -26,6 +26,8 @@ func (s *Settings) fields(f *codec) {
 	f.Added(3, &s.LastCoordinator)
 	f.Added(4, &s.RestoredFrom)
 	f.AddedRole(5, &s.Mirror)
+	f.AddedBool(6, &s.Protected)
+	f.addedKept(7, &s.Kept)
 }
 
 func (f *codec) tags(v *[]Tag) {

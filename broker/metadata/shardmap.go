@@ -36,6 +36,7 @@ const (
 	OpUnseal    = shardmap.OpUnseal
 	OpMove      = shardmap.OpMove
 	OpRole      = shardmap.OpRole
+	OpKeep      = shardmap.OpKeep
 
 	StepOpen   = shardmap.StepOpen
 	StepPlan   = shardmap.StepPlan

@@ -75,8 +75,9 @@ type Topology struct {
 	Version        uint32 // of formats in use
 	ReplaceAfterMs int64  // a node lost for longer is replaced; 0 = never
 
-	auth       authState // stored in a row of its own
-	superseded chan struct{}
+	auth         authState // stored in a row of its own
+	undoPeriodMs int64     // stored in a row of its own
+	superseded   chan struct{}
 }
 
 // Superseded is closed when there is a newer topology.
@@ -296,6 +297,9 @@ func (m *Machine) finalize(c *Finalize) *stream.Error {
 	}
 	if c.Version <= m.topology.Version {
 		return nil // there is no way back
+	}
+	if m.topology.Version <= 1 && m.sys.nextStream == 1 && c.Version >= VersionStrictAuth { // the cluster is being founded
+		m.setUndoPeriodMs(newUndoPeriodMs)
 	}
 	t := m.topology.clone()
 	t.Version = c.Version

@@ -33,6 +33,7 @@ const (
 	kindAppendCopies kind = 17
 	kindSetRole      kind = 18
 	kindAppendMarks  kind = 19
+	kindKeep         kind = 80
 )
 
 func (Prepare) kind() kind      { return kindPrepare }
@@ -84,6 +85,8 @@ func decodeBody(r *reader, k kind) Command {
 		return decodeAppendCopies(r)
 	case kindAppendMarks:
 		return decodeAppendMarks(r)
+	case kindKeep:
+		return KeepShards{shardstate.ReadKeepChange(r.Reader), r.shards()}
 	case kindSetRole:
 		return SetRole{shardstate.ReadRoleChange(r.Reader), r.shards()}
 	case kindPrepare:

@@ -47,6 +47,9 @@ var ErrNotSealed = errors.New("not encrypted with the current data key")
 // errNotTaken tells why a shard takes no records that are sealed with a data key, or
 // with 0 not, nil if it does.
 func errNotTaken(s *ShardLife, keyNumber uint32) error {
+	if s.Keep.Hides() {
+		return errUnknownShard(s.ID)
+	}
 	switch s.Phase {
 	case Open:
 		if !s.Sealing.Takes(keyNumber) {

@@ -3,6 +3,7 @@ package shardlog
 import (
 	"slices"
 
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
@@ -33,13 +34,13 @@ func (c Expire) apply(m *Machine, b *storage.Batch) (any, error) {
 	floorMs := min(c.BeforeMs, m.state.timeMs) // another group's clock must not hide future records
 	var raised []*shard
 	for id, s := range m.shards { // sorted below
-		if id.Stream == c.Stream && s.Phase != Deleting && s.FloorMs < floorMs {
+		if id.Stream == c.Stream && s.Phase != Deleting && shardstate.Stored(s.ShardLife).FloorMs < floorMs {
 			raised = append(raised, s)
 		}
 	}
 	slices.SortFunc(raised, func(a, b *shard) int { return compareShards(a.ID, b.ID) })
 	for _, s := range raised {
-		s.FloorMs = floorMs
+		shardstate.RaiseFloor(&s.ShardLife, floorMs)
 		m.touch(s)
 	}
 	var a Answer
@@ -64,7 +65,7 @@ func (c Expire) removeFrom(m *Machine, b *storage.Batch, seg *segment) (removed 
 	own := slices.DeleteFunc(slices.Clone(all), func(h holding) bool { return h.shard.Stream != c.Stream })
 	retained := func(h holding) bool {
 		s := m.shards[h.shard]
-		return s != nil && s.Phase != Deleting && seg.LastArrivalMs >= s.HorizonMs(min(c.NowMs, m.state.timeMs))
+		return s != nil && s.Phase != Deleting && seg.LastArrivalMs >= shardstate.Stored(s.ShardLife).HorizonMs(min(c.NowMs, m.state.timeMs))
 	}
 	switch {
 	case err != nil || slices.ContainsFunc(own, retained):

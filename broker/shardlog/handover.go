@@ -133,8 +133,9 @@ func (c RetireSpans) apply(m *Machine, _ *storage.Batch) (any, error) {
 		if s == nil {
 			return answer
 		}
-		if s.FloorMs <= x.LastMs && (s.UntilRead && x.Read || x.LastMs < s.HorizonMs(m.state.timeMs)) {
-			s.FloorMs = x.LastMs + 1
+		stored := shardstate.Stored(s.ShardLife)
+		if stored.FloorMs <= x.LastMs && (s.UntilRead && x.Read || x.LastMs < stored.HorizonMs(m.state.timeMs)) {
+			shardstate.RaiseFloor(&s.ShardLife, x.LastMs+1)
 			m.touch(s)
 		}
 		return ShardAnswer{State: s.state()}

@@ -280,7 +280,7 @@ func (m *Machine) Published(uint64) {
 	}
 	m.mu.Unlock()
 	for _, s := range p.shards {
-		if s.Phase == Deleting {
+		if s.Phase == Deleting || s.Keep.Hides() {
 			m.cache.DropShard(m.group, s.ID)
 		}
 		s.publish()
@@ -469,8 +469,8 @@ func (m *Machine) Expiry(id SegmentID) (int64, error) {
 	}
 	var expiry int64
 	for _, h := range holds {
-		if s, ok := m.Shard(h.shard); ok && s.Phase != Deleting {
-			expiry = max(expiry, info.LastArrivalMs+s.RetentionMs())
+		if s, ok := m.Shard(h.shard); ok && s.Phase != Deleting && !belowKeptFloor(s.ShardLife, &info) {
+			expiry = max(expiry, info.LastArrivalMs+shardstate.Stored(s.ShardLife).RetentionMs())
 		}
 	}
 	return expiry, nil

@@ -25,7 +25,8 @@ type shard struct {
 	// Published, under mu.
 	mu         sync.Mutex
 	shownTally ShardTally
-	shownRun   openRun
+	shownPacks []inPack
+	shownOpen  *opening
 	watchers   *watchers // nil if nobody has waited
 
 	// Apply's. Every block reads the first two, which prefetchShards expects here.
@@ -38,7 +39,7 @@ type shard struct {
 	outRecords, outBytes atomic.Uint64
 }
 
-// opening is how a run began.
+// opening is how a run began. It does not change once it is published.
 type opening struct {
 	first, after stream.Position // the shard has no record between them
 	arrivalMs    int64
@@ -78,25 +79,27 @@ func (s *shard) among(counted []*shard) []*shard {
 
 // view is the shard as it is published.
 func (s *shard) view() ShardState {
-	state, _ := s.viewPacked()
-	return state
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return ShardState{ShardLife: s.shownLife, ShardTally: s.shownTally}
 }
 
 // viewPacked is view, and the open run then.
 func (s *shard) viewPacked() (ShardState, openRun) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return ShardState{ShardLife: s.shownLife, ShardTally: s.shownTally}, s.shownRun
+	run := openRun{packs: s.shownPacks}
+	if s.shownOpen != nil {
+		run.first, run.after = s.shownOpen.first, s.shownOpen.after
+	}
+	return ShardState{ShardLife: s.shownLife, ShardTally: s.shownTally}, run
 }
 
 // publish shows readers all of the shard.
 func (s *shard) publish() {
 	s.dirty = false
 	s.mu.Lock()
-	s.shownLife, s.shownRun = s.ShardLife, openRun{}
-	if s.open != nil {
-		s.shownRun = openRun{first: s.open.first, after: s.open.after}
-	}
+	s.shownLife, s.shownOpen = s.ShardLife, s.open
 	s.showLocked(s.ShardTally, s.packs)
 }
 
@@ -111,13 +114,13 @@ func (s *shard) publishTally() {
 // withdraw ends the shard for its readers.
 func (s *shard) withdraw() {
 	s.mu.Lock()
-	s.shownLife, s.shownRun = ShardLife{ShardSpec: ShardSpec{ID: s.ID}}, openRun{}
+	s.shownLife, s.shownOpen = ShardLife{ShardSpec: ShardSpec{ID: s.ID}}, nil
 	s.showLocked(ShardTally{}, nil)
 }
 
 // showLocked ends a change of what is published: it unlocks, and wakes who waits.
 func (s *shard) showLocked(tally ShardTally, packs []inPack) {
-	s.shownTally, s.shownRun.packs = tally, packs
+	s.shownTally, s.shownPacks = tally, packs
 	if s.watchers == nil {
 		s.mu.Unlock()
 		return
@@ -158,7 +161,7 @@ func (m *Machine) Wait(ctx context.Context, id stream.ShardID, from stream.Posit
 		}
 		state, changed := s.changed()
 		switch state = shardstate.Visible(state); {
-		case state.Phase == 0 || state.Phase == Deleting:
+		case state.Phase == 0 || state.Phase == Deleting || state.Keep.Hides():
 			return errUnknownShard(id)
 		case state.LastPosition >= from && state.LastPosition > 0, state.Phase == Closed:
 			return nil

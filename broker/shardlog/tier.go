@@ -3,6 +3,7 @@ package shardlog
 import (
 	"context"
 
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/stream"
@@ -28,7 +29,7 @@ func (c Tier) apply(m *Machine, b *storage.Batch) (any, error) {
 	if c.Op == tierstate.Expire {
 		for _, s := range m.shards { // a minimum does not depend on the order
 			if s.Phase != Deleting {
-				horizons.Add(s.ID.Stream, s.HorizonMs(min(c.NowMs, m.state.timeMs)))
+				horizons.Add(s.ID.Stream, shardstate.Stored(s.ShardLife).HorizonMs(min(c.NowMs, m.state.timeMs)))
 			}
 		}
 	}

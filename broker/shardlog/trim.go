@@ -92,13 +92,13 @@ const allRows = math.MaxInt
 func (m *Machine) expired(seg *segment, holds []holding, crowded bool) bool {
 	for _, h := range holds {
 		s := m.shards[h.shard]
-		if s == nil || s.Phase == Deleting {
+		if s == nil || s.Phase == Deleting || belowKeptFloor(s.ShardLife, &seg.SegmentInfo) {
 			continue
 		}
 		if planted.On(planted.StaleRetention) && seg.LastArrivalMs < m.state.timeMs-24*3_600_000 {
 			continue
 		}
-		if seg.LastArrivalMs >= m.state.timeMs-keptMs(s.ShardLife, crowded) {
+		if seg.LastArrivalMs >= m.state.timeMs-keptMs(shardstate.Stored(s.ShardLife), crowded) {
 			return false
 		}
 	}

@@ -216,7 +216,7 @@ var rules = []rule{
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
 			return !mine || under(o, "client", "stream", "proto/runnel", "internal/lib/bufpool", "internal/lib/frames", "internal/lib/planted", "internal/lib/prefetch", "internal/lib/retry",
-				"internal/lib/wake", "internal/core/borrow")
+				"internal/lib/wake", "internal/core/borrow", "internal/core/invocation")
 		},
 		planted: planted{"client", self + "broker"},
 	},
@@ -227,7 +227,7 @@ var rules = []rule{
 		applies: func(p string) bool { return under(p, "client") && p != "client/clienttest" },
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
-			return !mine || testOnly(imp) || under(o, "client", "stream", "proto/runnel", "internal/lib", "internal/core/borrow") && o != "client/clienttest"
+			return !mine || testOnly(imp) || under(o, "client", "stream", "proto/runnel", "internal/lib", "internal/core/borrow", "internal/core/invocation") && o != "client/clienttest"
 		},
 		planted: planted{"client/producer", self + "client/clienttest"},
 	},

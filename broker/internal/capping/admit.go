@@ -43,7 +43,7 @@ func (svc *Service) Admit(ctx context.Context, s *metadata.Stream, bytes int64) 
 	}
 	var timeout <-chan time.Time
 	for {
-		limits := svc.limitsOf(svc.Current(), s.Name)
+		limits := svc.limitsOf(svc.Current(), s)
 		if len(limits) == 0 {
 			return Admission{}, nil
 		}

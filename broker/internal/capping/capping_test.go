@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/meter"
 	"github.com/runnel-io/runnel/broker/internal/shardview"
 	"github.com/runnel-io/runnel/broker/internal/testnode"
+	"github.com/runnel-io/runnel/broker/internal/undo"
 	"github.com/runnel-io/runnel/broker/internal/unread"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/core/caps"
@@ -22,7 +23,8 @@ func withCap(t *testing.T, c caps.Cap, test func(*testing.T, *testnode.Node, *Se
 	synctest.Test(t, func(t *testing.T) {
 		var svc *Service
 		n := testnode.Start(t, testnode.Config{}, func(n *testnode.Node) {
-			svc = New(n.Groups, n.Control, unread.New(n.Groups, n.Control, shardview.New(n.Groups, n.Keys)))
+			alarms := unread.New(n.Groups, n.Control, shardview.New(n.Groups, n.Keys))
+			svc = New(n.Groups, n.Control, alarms, undo.New(n.Groups, n.Control, alarms, 100))
 		})
 		s := n.Create("capped", 1)
 		if _, err := svc.SetStream(t.Context(), s.Name, func(old *caps.Cap) { *old = c }); err != nil {

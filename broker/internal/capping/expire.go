@@ -40,10 +40,14 @@ func (svc *Service) freeSpace(ctx context.Context, rounds <-chan round) {
 			return all
 		})
 		for _, l := range r.limits {
-			if l.expire && r.totals[l.subject].Bytes > l.bytes && svc.cluster.LeadsMetadata() {
-				err := svc.expireOldest(ctx, r, l, readers())
-				errs = append(errs, err)
+			if !svc.cluster.LeadsMetadata() {
+				break
 			}
+			err := svc.purgeKept(ctx, r, l)
+			if err == nil && l.expire && r.totals[l.subject].Bytes > l.bytes {
+				err = svc.expireOldest(ctx, r, l, readers())
+			}
+			errs = append(errs, err)
 		}
 		for _, group := range svc.cluster.Groups(metadata.KindShards) {
 			if g := svc.replica(group); g != nil && g.Coalescer.Serving() {
@@ -73,7 +77,7 @@ func (svc *Service) expireOldest(ctx context.Context, r round, l limit, readers 
 	for _, s := range r.members[l.subject] {
 		if logstore.IsVideo(s.Name) {
 			videos, videoBytes = append(videos, s), videoBytes+sizes[s.ID].Bytes
-		} else if !stream.BehindDelivery(s.Name) {
+		} else if !stream.BehindDelivery(s.Name) && !s.Settings().Protected {
 			streams = append(streams, s)
 		}
 	}
@@ -84,7 +88,8 @@ func (svc *Service) expireOldest(ctx context.Context, r round, l limit, readers 
 	}
 	if otherBytes > l.bytes {
 		buffered := min(r.totals[subject{directPuts, l.name}].Bytes, l.bytes/2)
-		err = errors.Join(err, svc.expireDownTo(ctx, l, streams, keepBytes-buffered, otherBytes-keepBytes, readers))
+		roomBytes := max(keepBytes-buffered-r.totals[subject{accountProtected, l.name}].Bytes, l.bytes/16)
+		err = errors.Join(err, svc.expireDownTo(ctx, l, streams, roomBytes, otherBytes-keepBytes, readers))
 	}
 	return err
 }
@@ -110,7 +115,7 @@ func (svc *Service) expireDownTo(ctx context.Context, l limit, streams []*metada
 			for _, s := range streams {
 				reading := readings[part{group, s.ID}]
 				hasOlder := slices.ContainsFunc(reading.Steps, func(s meter.Step) bool { return s.FromMs < cutoffMs })
-				if hasOlder && reading.HorizonMs < cutoffMs {
+				if hasOlder && reading.HorizonMs < cutoffMs && !svc.protected(s.Name) {
 					call.Streams = append(call.Streams, s.ID)
 				}
 			}
@@ -174,6 +179,9 @@ func (g *replica) reclaim(ctx context.Context, streams []*metadata.Stream, inCla
 	}
 	replicated, tip := g.replicated(), g.Machine.Tip()
 	for _, s := range streams {
+		if s.Settings().Kept.Hours > 0 { // the meter takes the records that are kept for waste
+			continue
+		}
 		waste := slices.DeleteFunc(slices.Clone(g.meter.Waste(s.ID)), func(w meter.Waste) bool { return !inClass(w.Segment.Class) })
 		for _, w := range waste[:min(len(waste), removalsPerRound)] {
 			var command shardlog.Command

@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/meter"
 	"github.com/runnel-io/runnel/broker/internal/shardview"
 	"github.com/runnel-io/runnel/broker/internal/testnode"
+	"github.com/runnel-io/runnel/broker/internal/undo"
 	"github.com/runnel-io/runnel/broker/internal/unread"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
@@ -46,7 +47,7 @@ type scraped struct {
 func startScraped(t *testing.T) *scraped {
 	n := &scraped{}
 	n.Node = testnode.Start(t, testnode.Config{Cluster: cluster.Config{DataGroups: 2}}, func(node *testnode.Node) {
-		n.svc = New(node.Groups, node.Control, unread.New(node.Groups, node.Control, shardview.New(node.Groups, node.Keys)))
+		n.svc = New(node.Groups, node.Control, unread.New(node.Groups, node.Control, shardview.New(node.Groups, node.Keys)), undo.New(node.Groups, node.Control, nil, 100))
 	})
 	for i := range 8 {
 		n.streams = append(n.streams, n.Create(fmt.Sprint("s", i), 2))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/runnel-io/runnel/broker/internal/meter"
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/internal/core/logstore"
 	"github.com/runnel-io/runnel/internal/host/health"
@@ -23,6 +24,8 @@ const (
 	directPuts
 	// accountVideo is an account's video, if its cap throttles. It gets half of the cap, so that streams keep room.
 	accountVideo
+	// accountProtected is an account's protected streams, if its cap expires records. They are throttled at that cap instead.
+	accountProtected
 	// Logs count toward these two scopes only, so that they never throttle or displace a stream.
 	oneLogGroup
 	accountLogs
@@ -46,9 +49,12 @@ func (svc *Service) limitOn(set *caps.Set, s subject) limit {
 	switch {
 	case s.scope == oneStream:
 		c = set.Streams[s.name]
+		c.Expire = c.Expire && !svc.protected(s.name)
+	case s.scope == accountProtected && c.Expire:
+		c = caps.Cap{Bytes: c.Bytes}
 	case s.scope == directPuts && c.Expire, s.scope == accountVideo && !c.Expire:
 		c = caps.Cap{Bytes: c.Bytes / 2}
-	case s.scope == directPuts, s.scope == accountVideo:
+	case s.scope == directPuts, s.scope == accountVideo, s.scope == accountProtected:
 		c = caps.Cap{}
 	case s.scope == oneLogGroup:
 		c = caps.Cap{Bytes: svc.logCaps.Load().GroupBytes, Expire: true}
@@ -59,20 +65,24 @@ func (svc *Service) limitOn(set *caps.Set, s subject) limit {
 }
 
 // limitsOf returns the limits that apply to a stream. It allocates nothing if there are none.
-func (svc *Service) limitsOf(set *caps.Set, name string) (limits []limit) {
+func (svc *Service) limitsOf(set *caps.Set, of *metadata.Stream) (limits []limit) {
+	name := of.Name
 	if len(set.Streams)+len(set.Accounts) == 0 && !logstore.Is(name) {
 		return nil
 	}
-	of, _ := svc.home.Split(name)
-	own, account := subject{oneStream, logstore.Shown(svc.home, name)}, subject{wholeAccount, of.Account}
+	realm, _ := svc.home.Split(name)
+	own, account := subject{oneStream, logstore.Shown(svc.home, name)}, subject{wholeAccount, realm.Account}
 	if stream.BehindDelivery(name) {
-		own = subject{directPuts, of.Account}
+		own = subject{directPuts, realm.Account}
 	} else if logstore.Is(name) {
 		own.scope, account.scope = oneLogGroup, accountLogs
 	}
 	subjects := append(make([]subject, 0, 3), own, account)
 	if logstore.IsVideo(name) {
-		subjects = append(subjects, subject{accountVideo, of.Account})
+		subjects = append(subjects, subject{accountVideo, realm.Account})
+	}
+	if of.Settings().Protected {
+		subjects = append(subjects, subject{accountProtected, realm.Account})
 	}
 	for _, s := range subjects {
 		if l := svc.limitOn(set, s); l.bytes > 0 {
@@ -106,6 +116,8 @@ func (l limit) problem() string {
 		return fmt.Sprintf("the delivery streams of %s buffer %s, which is half of its cap", l.target(), size)
 	case l.scope == accountVideo:
 		return fmt.Sprintf("the video streams of %s hold %s, which is half of its cap", l.target(), size)
+	case l.scope == accountProtected:
+		return fmt.Sprintf("the protected streams of %s, whose records never expire early, have used its cap of %s", l.target(), size)
 	case l.scope == oneLogGroup || l.scope == accountLogs:
 		return fmt.Sprintf("logs are far above their cap of %s, because early expiry is behind", size)
 	case l.expire:
@@ -122,6 +134,9 @@ func (l limit) condition() health.Condition {
 	}
 	if l.scope == directPuts {
 		c.Subject = "delivery streams of " + c.Subject
+	}
+	if l.scope == accountProtected {
+		c.Subject = "protected streams of " + c.Subject
 	}
 	if l.scope == accountVideo {
 		c.Subject = "video streams of " + c.Subject

@@ -22,7 +22,8 @@ type round struct {
 	streams []*metadata.Stream
 	limits  []limit
 	members map[subject][]*metadata.Stream
-	totals  map[subject]meter.Size
+	totals  map[subject]meter.Size         // of the members
+	kept    map[subject][]*metadata.Stream // the streams with data that is kept for undo, oldest first
 }
 
 // Run enforces the storage caps until ctx ends.
@@ -65,9 +66,9 @@ func (svc *Service) measureSoon() {
 // newRound lists what is capped now.
 func (svc *Service) newRound() round {
 	set := svc.Current()
-	r := round{members: map[subject][]*metadata.Stream{}, totals: map[subject]meter.Size{}}
+	r := round{members: map[subject][]*metadata.Stream{}, totals: map[subject]meter.Size{}, kept: map[subject][]*metadata.Stream{}}
 	for s := range svc.meta.All {
-		limits := svc.limitsOf(set, s.Name)
+		limits := svc.limitsOf(set, s)
 		// Video can expire long before the rest of its segment, and only measured streams are reclaimed.
 		if len(limits) > 0 || logstore.IsVideo(s.Name) {
 			r.streams = append(r.streams, s)
@@ -79,6 +80,7 @@ func (svc *Service) newRound() round {
 			r.members[l.subject] = append(r.members[l.subject], s)
 		}
 	}
+	svc.addKept(&r)
 	return r
 }
 

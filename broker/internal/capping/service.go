@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/control"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/undo"
 	"github.com/runnel-io/runnel/broker/internal/unread"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
@@ -29,6 +30,7 @@ type Service struct {
 	groups  *shardgroup.Service
 	control *control.Service
 	unread  *unread.Service
+	undo    *undo.Service
 	home    stream.Realm
 
 	decoded atomic.Pointer[decodedSet]
@@ -53,10 +55,10 @@ type decodedSet struct {
 var noCaps caps.Set
 
 // New registers the service's peer calls and its conditions. The cluster must not be open yet.
-func New(groups *shardgroup.Service, ctl *control.Service, alarms *unread.Service) *Service {
+func New(groups *shardgroup.Service, ctl *control.Service, alarms *unread.Service, kept *undo.Service) *Service {
 	c := groups.Cluster()
 	svc := &Service{
-		cluster: c, meta: c.Metadata(), groups: groups, control: ctl, unread: alarms, home: groups.Account().Realm(),
+		cluster: c, meta: c.Metadata(), groups: groups, control: ctl, unread: alarms, undo: kept, home: groups.Account().Realm(),
 		hurry: make(chan struct{}, 1), replicas: map[uint32]*replica{}, measured: make(chan struct{}),
 	}
 	svc.SetLogCaps(logstore.Caps{})
@@ -100,7 +102,10 @@ func (svc *Service) SetStream(ctx context.Context, name string, edit func(*caps.
 		if stream.Hidden(name) || !exists && set.Streams[name].IsZero() {
 			return svc.groups.Account().NoStream(name)
 		}
-		c, err = editCap(set.Streams, name, edit)
+		expired := set.Streams[name].Expire
+		if c, err = editCap(set.Streams, name, edit); c.Expire && !expired && svc.protected(name) {
+			return metadata.ErrProtected(name, "get a cap that expires records")
+		}
 		return err
 	})
 	return c, err

@@ -51,7 +51,7 @@ func (svc *Service) Info(s *metadata.Stream) stream.StreamInfo {
 		CreatedMs: s.CreatedMs, RetentionHours: int(s.RetentionHours), OpenShards: len(s.OpenShards()),
 		MaxRecordBytes: set.MaxRecordBytes(), WarmMiBps: int(set.WarmMiBps), CurrentMiBps: len(s.OpenShards()),
 		ScatterKeys: set.ScatterKeys, Monitored: MetricNames(set.Metrics), KeyID: set.KeyID, Consumers: len(s.Consumers(svc.cluster.MetadataTimeMs())),
-		Queues: int(set.Queues),
+		Queues: int(set.Queues), Protected: set.Protected,
 	}
 }
 

@@ -31,7 +31,7 @@ func (svc *Service) DropExpiredShards(ctx context.Context, cappedMs func(*metada
 			moved = append(moved, s)
 		}
 		for _, sh := range s.Shards() {
-			if sh.Phase == metadata.Closed && sh.ClosedMs < s.HorizonMs(now) {
+			if sh.Phase == metadata.Closed && sh.ClosedMs < s.StoredHorizonMs(now) {
 				expired[s.ID] = append(expired[s.ID], sh)
 			}
 		}
@@ -44,7 +44,11 @@ func (svc *Service) DropExpiredShards(ctx context.Context, cappedMs func(*metada
 	}
 	var errs []error
 	for _, s := range moved {
-		errs = append(errs, svc.dropSpans(ctx, s, cappedMs(s, now)))
+		horizonMs := cappedMs(s, now)
+		if s.Settings().Kept.Hours > 0 {
+			horizonMs = s.StoredHorizonMs(now)
+		}
+		errs = append(errs, svc.dropSpans(ctx, s, horizonMs))
 	}
 	return errors.Join(errs...)
 }

@@ -86,6 +86,8 @@ func (svc *Service) step(ctx context.Context, s *metadata.Stream) error {
 		return svc.moveRound(ctx, s)
 	case s.Op.Kind == metadata.OpRole:
 		return svc.changeRole(ctx, s)
+	case s.Op.Kind == metadata.OpKeep:
+		return svc.changeKeep(ctx, s)
 	case s.Op.Kind == metadata.OpRetention:
 		return svc.changeRetention(ctx, s)
 	case s.Op.Kind == metadata.OpSeal, s.Op.Kind == metadata.OpUnseal:
@@ -128,8 +130,13 @@ func (svc *Service) finishCreation(ctx context.Context, s *metadata.Stream) erro
 	return svc.commit(ctx, fault.CreateRecorded, &metadata.Opened{Stream: s.ID})
 }
 
-func (svc *Service) finishDeletion(ctx context.Context, s *metadata.Stream) error {
-	if err := svc.DropShards(ctx, s.Shards(), false); err != nil {
+func (svc *Service) finishDeletion(ctx context.Context, s *metadata.Stream) (err error) {
+	if s.Settings().Kept.DeletedMs != 0 {
+		err = svc.sendKeep(ctx, s, inAllGroups(s.Shards()))
+	} else {
+		err = svc.DropShards(ctx, s.Shards(), false)
+	}
+	if err != nil {
 		return err
 	}
 	if err := svc.fault(fault.DeleteShards); err != nil {
@@ -141,6 +148,11 @@ func (svc *Service) finishDeletion(ctx context.Context, s *metadata.Stream) erro
 // changeRetention updates the data groups before the metadata, because the request returns once the
 // metadata has the change.
 func (svc *Service) changeRetention(ctx context.Context, s *metadata.Stream) error {
+	if s.Settings().Kept.Hours > 0 { // first, so that the shorter retention removes nothing
+		if err := svc.sendKeep(ctx, s, inAllGroups(s.Shards())); err != nil {
+			return err
+		}
+	}
 	_, err := svc.each(ctx, inAllGroups(s.Shards()), func(shards []*metadata.Shard) shardlog.Command {
 		return shardlog.SetRetention{Shards: shardIDs(shards), Hours: s.Op.Hours}
 	})
@@ -244,6 +256,9 @@ func (svc *Service) prepare(ctx context.Context, s *metadata.Stream, shards []*m
 		}
 		return shardlog.Prepare{Shards: specs}
 	})
+	if err == nil && s.Settings().Kept.Hours > 0 { // or an undone cut would leave a gap between a parent and its children
+		err = svc.sendKeep(ctx, s, shards)
+	}
 	if err == nil && s.Settings().Mirror.State == mirror.Copying {
 		return svc.sendRole(ctx, s, shards)
 	}

@@ -143,7 +143,7 @@ func (svc *Service) dropOrphans(ctx context.Context, g *shardgroup.Group) error 
 	}
 	gone := map[stream.StreamID]bool{}
 	for _, r := range all {
-		if _, ok := svc.meta.StreamByID(r.Stream); !ok {
+		if _, ok := svc.meta.StoredStream(r.Stream); !ok {
 			gone[r.Stream] = true
 		}
 	}
@@ -154,7 +154,7 @@ func (svc *Service) dropOrphans(ctx context.Context, g *shardgroup.Group) error 
 		return err
 	}
 	for id := range gone {
-		if _, ok := svc.meta.StreamByID(id); ok {
+		if _, ok := svc.meta.StoredStream(id); ok {
 			continue
 		}
 		if _, err := g.Coalescer.Do(ctx, shardlog.DropGroups{Stream: id}); err != nil {

@@ -122,6 +122,9 @@ func (svc *Service) copiedWatermark(g *shardgroup.Group, places []Place, ms int6
 // visibleState returns a shard's state in a replica as readers see it.
 func visibleState(g *shardgroup.Group, id stream.ShardID) (shardlog.ShardState, bool) {
 	st, ok := g.Machine.Shard(id)
+	if st.Keep.Hides() { // like an unknown shard, which only the leader may report: it may have been undeleted
+		return shardlog.ShardState{}, false
+	}
 	return shardstate.Visible(st), ok
 }
 

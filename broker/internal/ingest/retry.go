@@ -40,7 +40,7 @@ func (svc *Service) callOf(ctx context.Context, records []stream.PutRecord, forw
 		return invocation.CallFrom(ctx)
 	}
 	if a := invocation.AttemptFrom(ctx); a != nil && svc.identifies() {
-		return a.NewCall(records)
+		return newCall(a, records)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/lib/sorting"
@@ -60,6 +61,8 @@ type Reading struct {
 	Size      Size            `json:"Size"`
 	HorizonMs int64           `json:"HorizonMs"` // earlier records have expired
 	Steps     []Step          `json:"Steps"`
+	// KeptBytes is what is stored only for undo: all of a deleted stream, or what a retention cut hides.
+	KeptBytes int64 `json:"KeptBytes,omitempty"`
 }
 
 // Meter measures one replica. It is safe for concurrent use.
@@ -90,7 +93,8 @@ func (m *Meter) Measure(req Request, nowMs int64) ([]Reading, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	deadline := time.Now().Add(scanTime)
-	horizons, segments := m.horizons(nowMs-nowMs%horizonStepMs), m.machine.Segments()
+	horizons, keeps := m.horizons(nowMs - nowMs%horizonStepMs)
+	segments := m.machine.Segments()
 	totals, err := tierstate.ReadTotals(m.store, m.machine.Group())
 	if err != nil {
 		return nil, err
@@ -117,6 +121,12 @@ func (m *Meter) Measure(req Request, nowMs int64) ([]Reading, error) {
 			r.Size.Bytes += p.retained()
 			r.Size.SavedBytes += p.retainedSavings()
 		}
+		if keeps[id].Hides() {
+			r.KeptBytes = r.Size.Bytes
+		}
+		if keeps[id].Retains() {
+			r.KeptBytes += l.expiredBytes()
+		}
 		if req.ExcessBytes > 0 {
 			if r.Steps, err = l.steps(req); err != nil {
 				return nil, err
@@ -133,14 +143,16 @@ func (m *Meter) Measure(req Request, nowMs int64) ([]Reading, error) {
 // horizons returns the arrival time before which each stream's records have expired, and forgets
 // the streams that have left the group. The highest floor applies to the whole stream: a shard
 // with a lower one was created later, and has no older records.
-func (m *Meter) horizons(nowMs int64) map[stream.StreamID]int64 {
-	horizons := map[stream.StreamID]int64{}
+// It also returns what the streams keep for undo.
+func (m *Meter) horizons(nowMs int64) (horizons map[stream.StreamID]int64, keeps map[stream.StreamID]*shardstate.Keep) {
+	horizons, keeps = map[stream.StreamID]int64{}, map[stream.StreamID]*shardstate.Keep{}
 	for _, s := range m.machine.Shards() {
 		if s.UntilRead && s.Move != nil {
 			s.FloorMs = 0 // raised when this shard's span had been delivered, which says nothing about other shards
 		}
 		if s.Phase != shardlog.Deleting {
 			horizons[s.ID.Stream] = max(horizons[s.ID.Stream], s.HorizonMs(nowMs))
+			keeps[s.ID.Stream] = cmp.Or(s.Keep, keeps[s.ID.Stream])
 		}
 	}
 	for id := range m.ledgers {
@@ -148,7 +160,15 @@ func (m *Meter) horizons(nowMs int64) map[stream.StreamID]int64 {
 			delete(m.ledgers, id)
 		}
 	}
-	return horizons
+	return horizons, keeps
+}
+
+// expiredBytes returns the bytes before the horizon that have not been removed.
+func (l *ledger) expiredBytes() (bytes int64) {
+	for _, p := range slices.AppendSeq(slices.Clone(l.tiered), maps.Values(l.local)) {
+		bytes += p.expired
+	}
+	return bytes
 }
 
 func (m *Meter) ledger(id stream.StreamID) *ledger {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/handover"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
@@ -52,7 +53,7 @@ func (m *Mover) Retire(ctx context.Context, s *metadata.Stream, horizonMs int64)
 			}
 			mu.Lock()
 			for _, sh := range a.Shards {
-				floorsMs[key{sh.State.ID, group}] = sh.State.FloorMs
+				floorsMs[key{sh.State.ID, group}] = shardstate.Stored(sh.State.ShardLife).FloorMs
 			}
 			mu.Unlock()
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/internal/tierstate"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/lib/fault"
@@ -25,7 +26,7 @@ func (o *Offloader) expire(ctx context.Context, totals tierstate.Totals) (progre
 	horizons := tierstate.Horizons{}
 	for _, s := range o.cfg.Machine.Shards() {
 		if s.Phase != shardlog.Deleting {
-			horizons.Add(s.ID.Stream, s.HorizonMs(nowMs))
+			horizons.Add(s.ID.Stream, shardstate.Stored(s.ShardLife).HorizonMs(nowMs))
 		}
 	}
 	unwanted, err := tierstate.Unwanted(o.node.cfg.Store, o.group, horizons)

@@ -83,7 +83,7 @@ func (n *Node) usable() error {
 // codecOf returns the codec for a stream's next object. Nodes need not agree on it, because every upload
 // has its own name and commits its own checksum.
 func (n *Node) codecOf(id stream.StreamID) frames.Codec {
-	s, ok := n.cfg.Metadata.StreamByID(id)
+	s, ok := n.cfg.Metadata.StoredStream(id)
 	if !ok {
 		return frames.None
 	}

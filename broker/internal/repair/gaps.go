@@ -82,7 +82,7 @@ func (n gapNamer) splitAtMoves(g gap) (pieces []gap) {
 }
 
 func (n gapNamer) shardOf(g gap) (*metadata.Shard, bool) {
-	if known, ok := n.Groups.Cluster().Metadata().StreamByID(g.shard.Stream); ok {
+	if known, ok := n.Groups.Cluster().Metadata().StoredStream(g.shard.Stream); ok {
 		return known.Shard(g.shard.Index)
 	}
 	return nil, false
@@ -103,7 +103,7 @@ func (n gapNamer) Describe(ctx context.Context, list gapList, accepted bool) (de
 	defer cancel()
 	for _, g := range list.all {
 		d := damage.Gap{Stream: fmt.Sprintf("#%d", g.shard.Stream), Shard: g.shard.Name()}
-		if known, ok := n.Groups.Cluster().Metadata().StreamByID(g.shard.Stream); ok {
+		if known, ok := n.Groups.Cluster().Metadata().StoredStream(g.shard.Stream); ok {
 			d.Stream = known.Name
 		}
 		var state shardlog.ShardState

@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/broker/coalesce"
 	"github.com/runnel-io/runnel/broker/internal/offload"
 	"github.com/runnel-io/runnel/broker/internal/reread"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
@@ -123,10 +124,32 @@ func (svc *Service) start(ctx context.Context, r *cluster.Replica) (stop func(co
 // before it returns true, so that the loss can be reported while the records still exist.
 func (svc *Service) checkDiskPressure(g *Group) bool {
 	nearlyFull := svc.cluster.Store().Crowded()
+	if nearlyFull && svc.HoldsCrowdedTrim != nil && g.CrowdedCutoffMs() != 0 && svc.HoldsCrowdedTrim() {
+		return false
+	}
 	if nearlyFull && svc.BeforeCrowdedTrim != nil {
 		svc.BeforeCrowdedTrim(g)
 	}
 	return nearlyFull
+}
+
+// CrowdedCutoffMs returns the arrival time before which a trim on a nearly full disk removes direct puts, or 0 if it
+// would remove none.
+func (g *Group) CrowdedCutoffMs() (beforeMs int64) {
+	const trimDelayMs = 5000 // segments that come of age before the trim are removed too
+	oldMs := g.Coalescer.ExpiryMs() + trimDelayMs - shardstate.UnreadMs
+	for _, seg := range g.Machine.Segments() {
+		if shardlog.Retention(seg.Class) == shardlog.ClassRead && seg.LastArrivalMs < oldMs {
+			beforeMs = max(beforeMs, seg.LastArrivalMs+1)
+		}
+	}
+	return beforeMs
+}
+
+// DoubtsClock reports whether this node leads the group and its clock has jumped without being confirmed.
+func (g *Group) DoubtsClock() bool {
+	st := g.Trimmer.Status()
+	return st.Leading && st.Asking
 }
 
 // MayExpire reports whether the trimmer trusts this leader's clock. A clock that is wrong by a year

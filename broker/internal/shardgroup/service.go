@@ -58,6 +58,8 @@ type Service struct {
 	// BeforeCrowdedTrim may be set before the cluster opens. A leader whose disk is nearly full calls it before
 	// it removes direct puts that may not have been delivered.
 	BeforeCrowdedTrim func(*Group)
+	// HoldsCrowdedTrim may be set before the cluster opens. It is called first, and can postpone that removal.
+	HoldsCrowdedTrim func() bool
 
 	cfg     Config
 	cluster *cluster.Cluster

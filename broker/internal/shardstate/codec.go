@@ -61,6 +61,7 @@ type Row struct {
 const (
 	hasMove   = 1
 	hasMirror = 2
+	hasKeep   = 4
 )
 
 // Encode returns the value of the row.
@@ -78,6 +79,10 @@ func (s Row) Encode() []byte {
 		dst[0] += hasMirror
 		dst = putMirror(dst, s.Mirror)
 	}
+	if s.Keep != nil {
+		dst[0] += hasKeep
+		dst = putKeep(dst, s.Keep)
+	}
 	return dst
 }
 
@@ -86,7 +91,7 @@ func DecodeRow(b []byte) (s Row, err error) {
 	r := staterows.NewReader(b)
 	version := r.Byte()
 	parts := version - staterows.Version
-	if parts > hasMove|hasMirror {
+	if parts > hasMove|hasMirror|hasKeep {
 		return s, fmt.Errorf("shard row: version %d is unknown", version)
 	}
 	s.Phase, s.ShardSpec = Phase(r.Byte()), ReadSpec(r)
@@ -99,6 +104,9 @@ func DecodeRow(b []byte) (s Row, err error) {
 	}
 	if parts&hasMirror != 0 {
 		s.Mirror = readMirror(r)
+	}
+	if parts&hasKeep != 0 {
+		s.Keep = readKeep(r)
 	}
 	r.Require(s.Phase >= Prepared && s.Phase <= Deleting || s.Phase == Moved && s.Move != nil)
 	return s, r.End("shard row")

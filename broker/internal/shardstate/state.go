@@ -103,6 +103,7 @@ type ShardLife struct {
 
 	Move   *Move   `json:"Move,omitempty"` // nil unless it has left or entered this group
 	Mirror *Mirror `json:"Mirror,omitempty"`
+	Keep   *Keep   `json:"Keep,omitempty"`
 }
 
 // ShardTally is what each block changes of a shard. It covers only the records in this group.

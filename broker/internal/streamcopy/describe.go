@@ -35,6 +35,7 @@ func (svc *Service) Describe(ctx context.Context, name string) (mirror.Local, er
 		Name: name, Identity: identity(s), CreatedMs: s.CreatedMs, RetentionHours: s.RetentionHours,
 		OnDemand: set.Mode == metadata.OnDemand, MaxRecordKiB: set.MaxRecordKiB, WarmMiBps: set.WarmMiBps, ScatterKeys: set.ScatterKeys,
 		Compression: set.Compression, Monitored: control.MetricNames(set.Metrics), Policy: set.Policy, KeyID: set.KeyID, Tags: map[string]string{},
+		Protected: set.Protected,
 	}
 	for _, tag := range set.Tags {
 		d.Tags[tag.Key] = tag.Value

@@ -42,7 +42,7 @@ func parseDefinition(encoded []byte, nowMs int64) (c *metadata.BeginRestore, ope
 	}
 	set := &c.Settings
 	set.SwitchedMs, set.RekeyedMs, set.Queues = nil, nil, 0 // BeginRestoreLocal replaces the data keys
-	set.Mirror = mirror.Role{}
+	set.Mirror, set.Kept = mirror.Role{}, metadata.Kept{}
 	openShards, err = checkLineage(c.Shards)
 	return c, openShards, err
 }

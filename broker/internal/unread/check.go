@@ -224,14 +224,7 @@ func (svc *Service) BeforeCap(ctx context.Context, g *shardgroup.Group, streams 
 // BeforeCrowdedTrim reports the delivery streams whose direct puts the trimmer is about to remove, because
 // the disk of g's leader is nearly full.
 func (svc *Service) BeforeCrowdedTrim(g *shardgroup.Group) {
-	const trimDelayMs = 5000 // segments that come of age while this check runs are removed too
-	var beforeMs int64
-	oldMs := g.Coalescer.ExpiryMs() + trimDelayMs - shardstate.UnreadMs
-	for _, seg := range g.Machine.Segments() {
-		if shardlog.Retention(seg.Class) == shardlog.ClassRead && seg.LastArrivalMs < oldMs {
-			beforeMs = max(beforeMs, seg.LastArrivalMs+1)
-		}
-	}
+	beforeMs := g.CrowdedCutoffMs()
 	if beforeMs == 0 {
 		return
 	}

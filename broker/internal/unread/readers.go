@@ -72,7 +72,7 @@ func (svc *Service) list(ctx context.Context, timeout time.Duration, askServices
 
 	var listed []caps.Reader
 	if askServices {
-		listed, err = svc.listServices(ctx)
+		listed, err = svc.ListServices(ctx)
 	}
 	listing.Wait()
 
@@ -98,7 +98,8 @@ func (svc *Service) list(ctx context.Context, timeout time.Duration, askServices
 	return all, errors.Join(err, groupsErr)
 }
 
-func (svc *Service) listServices(ctx context.Context) (all []caps.Reader, _ error) {
+// ListServices returns the readers that services have, perhaps together with an error.
+func (svc *Service) ListServices(ctx context.Context) (all []caps.Reader, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	svc.mu.Lock()

@@ -145,7 +145,7 @@ func (svc *Service) Run(ctx context.Context) {
 		}
 		if periodic && time.Since(listed) >= listInterval {
 			listed = time.Now()
-			_, listErr := svc.listServices(ctx)
+			_, listErr := svc.ListServices(ctx)
 			err = errors.Join(err, listErr)
 		}
 		if time.Since(saved) >= roundInterval || svc.hasUnsavedAlarm() {

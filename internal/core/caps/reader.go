@@ -7,6 +7,8 @@ type Reader struct {
 	// Name is for messages, such as "SQL application totals".
 	Name   string          `json:"Name"`
 	Stream stream.StreamID `json:"Stream"`
+	// StreamName, unless it is empty, is the full name by which the reader finds its stream.
+	StreamName string `json:"StreamName,omitzero"`
 	// SinceMs excludes the records that arrived earlier.
 	SinceMs int64 `json:"SinceMs"`
 	// Next is the first unread position by shard index. Other shards are read from their start.

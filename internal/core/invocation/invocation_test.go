@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"google.golang.org/protobuf/encoding/protowire"
-
-	"github.com/runnel-io/runnel/stream"
 )
 
 func TestParse(t *testing.T) {
@@ -27,15 +25,6 @@ func TestParse(t *testing.T) {
 	}
 	if _, ok := Parse(http.Header{IDHeader: {"id"}}); ok {
 		t.Error("an ID without an attempt is accepted")
-	}
-}
-
-// Nodes of different releases must compute the same ID during an upgrade.
-func TestIDIsPinned(t *testing.T) {
-	a := Attempt{Principal: "arn", ID: "id", Number: 1}
-	c := a.NewCall([]stream.PutRecord{{PartitionKey: "k", Data: []byte("d")}, {ExplicitHashKey: &stream.HashKey{Hi: 1, Lo: 2}}})
-	if want := (ID{Hi: 0x82ad935907b47dde, Lo: 0xc35c46a77f2b1d00}); c.ID != want {
-		t.Errorf("the ID is %#v, want %#v", c.ID, want)
 	}
 }
 

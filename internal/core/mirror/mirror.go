@@ -25,6 +25,7 @@ type Stream struct {
 	Policy         string              `json:"policy,omitempty"`
 	Consumers      []string            `json:"consumers,omitempty"` // the names of the registered ones
 	KeyID          string              `json:"keyId,omitempty"`     // empty unless new records are encrypted
+	Protected      bool                `json:"protected,omitempty"`
 
 	Shards []Shard `json:"shards"` // by index
 }

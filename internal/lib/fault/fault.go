@@ -110,6 +110,8 @@ const (
 	DeleteRecorded    Point = "delete: recorded"
 	RetentionSet      Point = "retention: set"
 	RetentionRecorded Point = "retention: recorded"
+	KeepSent          Point = "keep: sent"
+	KeepRecorded      Point = "keep: recorded"
 	SealingSet        Point = "sealing: set"
 	SealingRecorded   Point = "sealing: recorded"
 	ReshardPlanned    Point = "reshard: planned"

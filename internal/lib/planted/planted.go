@@ -119,6 +119,14 @@ const (
 	RetryScattered     Bug = "retry-scattered"      // a retry without keys goes to any shard
 )
 
+// Bugs of undo.
+const (
+	UndoShowsDeleted   Bug = "undo-shows-deleted"   // the shards of a deleted stream still take records
+	UndoTrimsKept      Bug = "undo-trims-kept"      // records that a retention cut hides are removed at once
+	UndoForgetsShards  Bug = "undo-forgets-shards"  // closed shards that a retention cut hides are dropped at once
+	UndoDropsOperation Bug = "undo-drops-operation" // a reshard that a deletion has interrupted does not continue
+)
+
 // Bugs of the key-value store.
 const (
 	KVBlindBatch   Bug = "kv-blind-batch"   // a condition ignores earlier writes of the same batch of entries

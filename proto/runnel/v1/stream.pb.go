@@ -259,6 +259,8 @@ type Stream struct {
 	// The write throughput in MiB/s for which an on-demand stream keeps capacity ready; 0 for none.
 	WarmMibps    uint32             `protobuf:"varint,10,opt,name=warm_mibps,json=warmMibps,proto3" json:"warm_mibps,omitempty"`
 	Distribution RecordDistribution `protobuf:"varint,11,opt,name=distribution,proto3,enum=runnel.v1.RecordDistribution" json:"distribution,omitempty"`
+	// True if deleting the stream and shortening its retention fail; see UndoService.
+	Protected bool `protobuf:"varint,12,opt,name=protected,proto3" json:"protected,omitempty"`
 	// True if the responding node has not heard from a leader recently, so this may be out of date.
 	Stale         bool `protobuf:"varint,15,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -370,6 +372,13 @@ func (x *Stream) GetDistribution() RecordDistribution {
 		return x.Distribution
 	}
 	return RecordDistribution_RECORD_DISTRIBUTION_UNSPECIFIED
+}
+
+func (x *Stream) GetProtected() bool {
+	if x != nil {
+		return x.Protected
+	}
+	return false
 }
 
 func (x *Stream) GetStale() bool {
@@ -1804,7 +1813,7 @@ var File_runnel_v1_stream_proto protoreflect.FileDescriptor
 
 const file_runnel_v1_stream_proto_rawDesc = "" +
 	"\n" +
-	"\x16runnel/v1/stream.proto\x12\trunnel.v1\x1a\x1brunnel/v1/compression.proto\"\x8e\x03\n" +
+	"\x16runnel/v1/stream.proto\x12\trunnel.v1\x1a\x1brunnel/v1/compression.proto\"\xac\x03\n" +
 	"\x06Stream\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -1820,7 +1829,8 @@ const file_runnel_v1_stream_proto_rawDesc = "" +
 	"\n" +
 	"warm_mibps\x18\n" +
 	" \x01(\rR\twarmMibps\x12A\n" +
-	"\fdistribution\x18\v \x01(\x0e2\x1d.runnel.v1.RecordDistributionR\fdistribution\x12\x14\n" +
+	"\fdistribution\x18\v \x01(\x0e2\x1d.runnel.v1.RecordDistributionR\fdistribution\x12\x1c\n" +
+	"\tprotected\x18\f \x01(\bR\tprotected\x12\x14\n" +
 	"\x05stale\x18\x0f \x01(\bR\x05stale\")\n" +
 	"\aHashKey\x12\x0e\n" +
 	"\x02hi\x18\x01 \x01(\x06R\x02hi\x12\x0e\n" +

@@ -152,3 +152,14 @@ func List[T any](f *Codec, v *[]T, minBytes int, element func(*T)) {
 		element(&(*v)[i])
 	}
 }
+
+// AddedBool is like Added, with the value 1.
+func (f *Codec) AddedBool(tag byte, v *bool) {
+	var value uint32
+	if *v {
+		value = 1
+	}
+	if f.Added(tag, &value); f.Decoding {
+		*v = value != 0
+	}
+}

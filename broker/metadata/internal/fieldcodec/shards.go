@@ -64,5 +64,5 @@ func (f *Codec) Operation(op *shardmap.Operation) {
 	f.Uint32(&op.First)
 	f.Uint32(&op.Count)
 	f.Uint32(&op.Hours)
-	f.Require(op.Kind >= shardmap.OpCreate && op.Kind <= shardmap.OpRole && op.Step >= shardmap.StepOpen && op.Step <= shardmap.StepFinish)
+	f.Require(op.Kind >= shardmap.OpCreate && op.Kind <= shardmap.OpKeep && op.Step >= shardmap.StepOpen && op.Step <= shardmap.StepFinish)
 }

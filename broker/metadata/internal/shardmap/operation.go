@@ -49,6 +49,9 @@ const (
 	OpMove
 	// OpRole tells the open shards who may write to them. The stream stays ACTIVE, and First is the role's epoch.
 	OpRole
+	// OpKeep sends the stream's Kept to its shards. After an undelete, or if Hours is the retention to restore, the
+	// stream is UPDATING. After a purge of hidden records it stays ACTIVE.
+	OpKeep
 )
 
 // Step is how far an operation is. It is what a reconciler that starts afresh

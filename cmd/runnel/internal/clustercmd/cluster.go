@@ -43,6 +43,7 @@ Exit code 10 means that the state of the cluster does not allow the change; the 
 		newClusterStatus(std), newClusterAdd(std), newClusterDrain(std), newClusterUndrain(std), newClusterRemove(std), newClusterReplace(std),
 		newClusterBalance(std), newClusterTransfer(std), newClusterRebuild(std), newClusterFinalize(std), local.ClusterRecover(std),
 		newClusterMove(std), newClusterResume(std), newClusterVerify(std), newClusterAcceptLoss(std), newClusterStrictAuth(std),
+		newClusterUndoPeriod(std),
 	)
 	return cmd
 }

@@ -28,6 +28,7 @@ func Stream(std cli.Stdio) *cobra.Command {
   runnel stream delete orders`,
 	}
 	cmd.AddCommand(newStreamCreate(std), newStreamList(std), newStreamDescribe(std), newStreamUpdate(std), newStreamReshard(std), newStreamDelete(std))
+	cmd.AddCommand(newStreamKept(std), newStreamUndelete(std), newStreamRestoreRetention(std), newStreamPurge(std), newStreamProtect(std), newStreamUnprotect(std))
 	cmd.AddCommand(backupcmd.RestoreStream(std))
 	return cmd
 }
@@ -44,6 +45,8 @@ type StreamView struct {
 	MaxRecordBytes int         `json:"maxRecordBytes"`
 	WarmMiBps      int         `json:"warmMiBps,omitempty"`
 	Distribution   string      `json:"distribution"`
+	Protected      bool        `json:"protected,omitempty"`
+	HiddenRecords  *keptView   `json:"hiddenRecords,omitempty"`
 	Shards         []shardView `json:"shards,omitempty"`
 	captext.Storage
 
@@ -71,7 +74,7 @@ func viewOf(s client.StreamInfo) StreamView {
 	return StreamView{
 		Name: s.Name, ARN: s.ARN, Status: string(s.Status), Mode: string(s.Mode), Created: cli.Moment(s.Created),
 		RetentionHours: s.RetentionHours, OpenShards: s.OpenShards, MaxRecordBytes: s.MaxRecordBytes,
-		WarmMiBps: s.WarmMiBps, Distribution: distribution,
+		WarmMiBps: s.WarmMiBps, Distribution: distribution, Protected: s.Protected,
 	}
 }
 

@@ -33,6 +33,9 @@ func newStreamDescribe(std cli.Stdio) *cobra.Command {
 		stored, _ := c.Caps().GetStreamSize(ctx, &runnelv1.GetStreamSizeRequest{Stream: info.Name}) // an older node has no sizes
 		view.Storage = captext.StorageOf(stored.GetSize())
 		view.AccountCap = captext.CapOf(stored.GetAccountCap())
+		if hidden, ok := newestKept(ctx, c, args[0], false); ok {
+			view.HiddenRecords = new(viewOfKept(hidden))
+		}
 		if info.Status == client.StatusActive || info.Status == client.StatusUpdating {
 			shards, err := c.ListShards(ctx, args[0], client.ShardFilter{})
 			if err != nil {
@@ -55,6 +58,12 @@ func describe(r *remote.Remote, v StreamView) error {
 	t.Row("mode", v.Mode)
 	t.Row("created", v.Created)
 	t.Row("retention", cli.Hours(v.RetentionHours))
+	if v.Protected {
+		t.Row("protected", "from deletion and retention cuts")
+	}
+	if h := v.HiddenRecords; h != nil {
+		t.Row("hidden records", fmt.Sprintf("of a retention of %s, kept until %s", cli.Hours(h.RetentionHours), h.Until))
+	}
 	t.Row("max record size", cli.Size(int64(v.MaxRecordBytes)))
 	if v.WarmMiBps > 0 {
 		t.Row("warm throughput", fmt.Sprintf("%d MiB/s", v.WarmMiBps))

@@ -2,6 +2,7 @@ package streamcmd
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -39,7 +40,14 @@ stream reshard" to change the number of shards.`,
 		if len(steps) == 0 {
 			return cli.Usage(`specify a setting to change; see "runnel stream update --help"`)
 		}
-		return set.update(ctx, r, c, args[0], steps)
+		if err := set.update(ctx, r, c, args[0], steps); err != nil || retention == 0 {
+			return err
+		}
+		if d, ok := newestKept(ctx, c, args[0], false); ok {
+			_, _ = fmt.Fprintf(r.Err, "a retention cut hides older records; to bring them back before %s, run \"runnel stream restore-retention %s\"\n",
+				cli.Moment(d.Until), args[0])
+		}
+		return nil
 	})
 }
 

@@ -113,7 +113,7 @@ func (r *Registry) Readers(ctx context.Context) (readers []caps.Reader, _ error)
 		if consumer := m.consumer(); consumer != "" {
 			name += " through consumer " + consumer
 		}
-		readers = append(readers, caps.Reader{Name: name, Stream: m.StreamID, Group: m.Group()})
+		readers = append(readers, caps.Reader{Name: name, Stream: m.StreamID, StreamName: m.Stream, Group: m.Group()})
 	}
 	return readers, err
 }

@@ -71,6 +71,8 @@ func (f *follower) settings(ctx context.Context) []setting {
 	consumers := slices.DeleteFunc(without(want.Consumers, have.Consumers), func(c string) bool { return strings.HasPrefix(c, connect.ConsumerPrefix) })
 	return []setting{
 		{"retention", want.RetentionHours != have.RetentionHours, func() error { return b.SetRetention(ctx, name, int(want.RetentionHours), stream.RetentionSet) }},
+		// It is never removed, because that needs a right of its own in this cluster.
+		{"protection", want.Protected && !have.Protected, func() error { return b.Undo().Protect(ctx, name, true) }},
 		{"encryption key", key != "" && key != have.KeyID, func() error { return b.StartEncryption(ctx, name, key) }},
 		{"encryption", key == "" && want.KeyID != "" && have.KeyID == "", func() error { return errors.New("the mirror stores the copy in clear text") }},
 		{"end of encryption", key == "" && want.KeyID == "" && have.KeyID != "", func() error { return errors.New("a mirror never turns encryption off") }},

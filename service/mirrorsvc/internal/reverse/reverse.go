@@ -125,6 +125,8 @@ func inspect(ctx context.Context, cfg Config, local, remote string) (r *reversal
 		return nil, stream.Errorf(stream.CodeInUse, "stream %s of the other cluster is not writable; promote its mirror first", remote)
 	case copying:
 		return nil, stream.Errorf(stream.CodeInUse, "stream %s is still being copied from a third cluster; promote its mirror first", local)
+	case r.local.Protected:
+		return nil, stream.Errorf(stream.CodeInvalidArgument, `stream %s is protected, so it cannot be replaced; first run "runnel stream unprotect %s"`, local, local)
 	case r.local.KeyID != "" && !cfg.AcceptsEncrypted:
 		return nil, stream.Errorf(stream.CodeInvalidArgument, "stream %s is encrypted; name a key for the copy that replaces it with --key-id, or give --allow-clear-text", local)
 	case r.local.Policy != "" && !cfg.CopiesPolicy:
