@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/runnel-io/runnel/internal/lib/lists"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -38,7 +37,7 @@ func keptData(m *runnelv1.KeptData) KeptData {
 // returns only those under that name.
 func (c *Client) ListKept(ctx context.Context, name string) ([]KeptData, error) {
 	resp, err := c.undo().ListKept(ctx, &runnelv1.ListKeptRequest{Stream: name})
-	return lists.Map(resp.GetKept(), keptData), err
+	return convertAll(resp.GetKept(), keptData), err
 }
 
 // UndeleteOptions are the options of UndeleteStream.
@@ -100,7 +99,7 @@ func (c *Client) PurgeStream(ctx context.Context, name string) error {
 // it has purged.
 func (c *Client) PurgeKept(ctx context.Context, name string, id stream.StreamID) ([]KeptData, error) {
 	resp, err := c.undo().PurgeKept(ctx, &runnelv1.PurgeKeptRequest{Stream: name, StreamId: uint64(id)})
-	return lists.Map(resp.GetPurged(), keptData), err
+	return convertAll(resp.GetPurged(), keptData), err
 }
 
 // SetProtected sets whether deleting a stream and shortening its retention fail, with stream.CodeInvalidArgument.

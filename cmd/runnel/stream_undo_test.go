@@ -39,7 +39,7 @@ func TestStreamUndo(t *testing.T) {
 
 	shows("stream update old --retention 24h", "restore-retention old")
 	shows("stream protect old", "is protected")
-	shows("stream describe old", `protected +from deletion.*\nhidden records +of a retention of (2d|48h)`)
+	shows("stream describe old", `protected +from deletion.*\nhidden records +of a retention of 2 days`)
 	shows("stream restore-retention old", "has its records back")
 	if o := run("stream delete old --purge"); o.code == cli.ExitOK || !strings.Contains(o.err, "runnel stream unprotect old") {
 		t.Errorf("the deletion of a protected stream: %+v", o)

@@ -135,6 +135,7 @@ func TestDeletedStreamReturnsDespiteFaults(t *testing.T) {
 		w.checkLineage(name)
 		got, settings := *w.stream(name).Settings(), *old.Settings()
 		got.RestoredFrom, got.DataKeys, settings.DataKeys, settings.RekeyedMs = 0, nil, nil, nil
+		settings.Kept = metadata.Kept{} // records that a retention cut has hidden are not restored
 		if !reflect.DeepEqual(got, settings) || w.broker.ConsumerARN(name, "reader") != arn || res.Resumed == 0 || int(res.Records) != w.written-20 {
 			t.Errorf("got %+v, want %+v; result %+v", got, settings, res)
 		}
