@@ -15,7 +15,7 @@ import (
 	"github.com/runnel-io/runnel/internal/aws/messaging"
 	"github.com/runnel-io/runnel/internal/aws/principal"
 	"github.com/runnel-io/runnel/internal/aws/tags"
-	"github.com/runnel-io/runnel/service/functionsvc/internal/filter"
+	"github.com/runnel-io/runnel/internal/core/filter"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/api/awsapi/shape"
 	"github.com/runnel-io/runnel/api/awsapi/shapes"
-	"github.com/runnel-io/runnel/service/functionsvc/internal/filter"
+	"github.com/runnel-io/runnel/internal/core/filter"
 	"github.com/runnel-io/runnel/service/functionsvc/internal/store"
 )
 
