@@ -7,15 +7,16 @@ import (
 	"testing"
 
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/lib/packed"
 )
 
 func TestSplitLimitsKeys(t *testing.T) {
-	for key, fits := range map[string]bool{strings.Repeat("😀", 256): true, strings.Repeat("k", maxKeyBytes+1): false} {
+	for key, fits := range map[string]bool{strings.Repeat("😀", 256): true, strings.Repeat("k", packed.MaxKeyBytes+1): false} {
 		if _, ok := Split(Join([]client.Record{{PartitionKey: key}})); ok != fits {
 			t.Errorf("a key of %d bytes: ok is %v", len(key), ok)
 		}
 	}
-	message := []byte(strings.Repeat("\x0a\x00", mostPacked+1) + "\x1a\x00") // empty keys, and one record
+	message := []byte(strings.Repeat("\x0a\x00", packed.MaxRecords+1) + "\x1a\x00") // empty keys, and one record
 	sum := md5.Sum(message)
 	if _, ok := Split(slices.Concat(magic, message, sum[:])); ok {
 		t.Error("a container with too many keys was split")
@@ -41,7 +42,7 @@ func TestCountAgreesWithSplit(t *testing.T) {
 }
 
 func TestSplitLimitsRecords(t *testing.T) {
-	for records, fits := range map[int]bool{mostPacked: true, mostPacked + 1: false} {
+	for records, fits := range map[int]bool{packed.MaxRecords: true, packed.MaxRecords + 1: false} {
 		message := []byte("\x0a\x01k" + strings.Repeat("\x1a\x00", records))
 		sum := md5.Sum(message)
 		if _, ok := Split(slices.Concat(magic, message, sum[:])); ok != fits {
@@ -49,3 +50,5 @@ func TestSplitLimitsRecords(t *testing.T) {
 		}
 	}
 }
+
+var magic, mark = []byte(packed.Magic), []byte(packed.Mark)

@@ -78,7 +78,7 @@ func TestOthersPassUnchanged(t *testing.T) {
 
 // A record that claims more than a record may have is refused, not unpacked.
 func TestBombIsRefused(t *testing.T) {
-	enc, _ := codec()
+	enc := encoder()
 	bomb := enc.EncodeAll([]byte(strings.Repeat("a", 2*stream.MaxRecordBytes)), bytes.Clone(mark))
 	if _, err := Decompress(bomb); stream.CodeOf(err) != stream.CodeCorrupt {
 		t.Error(err)

@@ -216,7 +216,7 @@ var rules = []rule{
 		allows: func(imp string) bool {
 			o, mine := ours(imp)
 			return !mine || under(o, "client", "stream", "proto/runnel", "internal/lib/bufpool", "internal/lib/frames", "internal/lib/planted", "internal/lib/prefetch", "internal/lib/retry",
-				"internal/lib/wake", "internal/core/borrow", "internal/core/invocation")
+				"internal/lib/wake", "internal/lib/packed", "internal/core/borrow", "internal/core/invocation")
 		},
 		planted: planted{"client", self + "broker"},
 	},
