@@ -1,9 +1,8 @@
 // Package filter matches stream records against event patterns, in the syntax that Lambda and
-// EventBridge share. docs/functions/triggers.md lists the operators.
+// EventBridge share. Triggers use a Filter, and subscriptions a Pattern. docs/filters.md lists the operators.
 package filter
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,11 +19,11 @@ const (
 	maxFields        = 100 // in one pattern, at all levels
 )
 
-const dataField = "data"
+const dataField, keyField = "data", "partitionKey"
 
 // metadataFields are the members of a Kinesis event record that a pattern can name beside data.
 var metadataFields = []string{
-	"partitionKey", "sequenceNumber", "approximateArrivalTimestamp", "kinesisSchemaVersion",
+	keyField, "sequenceNumber", "approximateArrivalTimestamp", "kinesisSchemaVersion",
 	"eventID", "eventName", "eventSource", "eventSourceARN", "eventVersion", "awsRegion", "invokeIdentityArn",
 }
 
@@ -55,22 +54,33 @@ func Compile(patterns []string) (*Filter, error) {
 		if utf8.RuneCountInString(text) > MaxPatternLength {
 			return nil, fmt.Errorf("pattern %d is longer than %d characters", i+1, MaxPatternLength)
 		}
-		var tree any
-		decoder := json.NewDecoder(strings.NewReader(text))
-		decoder.UseNumber()
-		if !json.Valid([]byte(text)) || decoder.Decode(&tree) != nil {
+		tree, ok := parse(text)
+		if !ok {
 			return nil, fmt.Errorf("pattern %d is not valid JSON", i+1)
 		}
-		p, err := new(compiler).pattern(tree)
-		if err == nil {
-			err = p.checkTopLevel()
-		}
+		p, err := compile(tree, metadataFields)
 		if err != nil {
 			return nil, fmt.Errorf("pattern %d: %w", i+1, err)
 		}
 		f.patterns = append(f.patterns, p)
 	}
 	return f, nil
+}
+
+func parse(text string) (tree any, ok bool) {
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	ok = json.Valid([]byte(text)) && decoder.Decode(&tree) == nil
+	return tree, ok
+}
+
+// compile returns a pattern that may name the data and the given fields of a record.
+func compile(tree any, metadata []string) (*pattern, error) {
+	p, err := new(compiler).pattern(tree)
+	if err != nil {
+		return nil, err
+	}
+	return p, p.prepareTopLevel(metadata)
 }
 
 type compiler struct{ fields int }
@@ -127,88 +137,28 @@ func (c *compiler) addField(p *pattern, name string, value any) (err error) {
 	return err
 }
 
-// checkTopLevel rejects fields that no record has, because such a pattern would drop every record.
-func (p *pattern) checkTopLevel() error {
+// prepareTopLevel rejects fields that no record has, because such a pattern would drop every record.
+// It also moves the conditions on data to the end, so that a record which fails another is not parsed.
+func (p *pattern) prepareTopLevel(metadata []string) error {
+	var others, data []field
 	for _, f := range p.fields {
 		switch {
 		case f.name == dataField && f.nested == nil:
 			return errors.New(`"data" must be an object, because only JSON data can be filtered`)
-		case f.name != dataField && (f.nested != nil || !slices.Contains(metadataFields, f.name)):
-			return fmt.Errorf(`records have no such field as %q; put fields of the payload under "data", or list values for one of %s`,
-				f.name, strings.Join(metadataFields, ", "))
+		case f.name != dataField && (f.nested != nil || !slices.Contains(metadata, f.name)):
+			return fmt.Errorf(`records have no such field as %q; put fields of the payload under "data", or list values for %s`,
+				f.name, strings.Join(metadata, " or "))
+		case f.name == dataField:
+			data = append(data, f)
+		default:
+			others = append(others, f)
 		}
 	}
+	p.fields = append(others, data...)
 	for _, alternative := range p.alternatives {
-		if err := alternative.checkTopLevel(); err != nil {
+		if err := alternative.prepareTopLevel(metadata); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// Match reports whether a record passes. metadata must be a valid JSON object. data can be anything,
-// but no condition on it holds unless it is JSON.
-func (f *Filter) Match(metadata, data []byte) bool {
-	if !json.Valid(data) {
-		data = nil
-	}
-	return slices.ContainsFunc(f.patterns, func(p *pattern) bool {
-		return p.holds(func(f *field) bool {
-			if f.name == dataField {
-				return data != nil && f.nested.matchValue(data)
-			}
-			return f.match(metadata, "")
-		})
-	})
-}
-
-func (p *pattern) holds(test func(*field) bool) bool {
-	for i := range p.fields {
-		if !test(&p.fields[i]) {
-			return false
-		}
-	}
-	return p.alternatives == nil || slices.ContainsFunc(p.alternatives, func(a *pattern) bool { return a.holds(test) })
-}
-
-func (p *pattern) matchObject(object []byte, prefix string) bool {
-	return p.holds(func(f *field) bool { return f.match(object, prefix) })
-}
-
-// matchValue matches an object, or any one object in an array. In other values every field is absent.
-func (p *pattern) matchValue(value []byte) bool {
-	found := false
-	for element := range elements(value) {
-		if element[0] == '{' {
-			if found = true; p.matchObject(element, "") {
-				return true
-			}
-		}
-	}
-	return !found && p.matchObject(nil, "")
-}
-
-// match tests the member prefix+f.name. The prefix makes {"a.b": 1} equivalent to {"a": {"b": 1}}.
-func (f *field) match(object []byte, prefix string) bool {
-	var value []byte
-	want, dotted := prefix+f.name, false
-	for name, v := range members(object) {
-		if rest, ok := bytes.CutPrefix(name, []byte(want)); ok && len(rest) == 0 {
-			value = v
-		} else if ok && rest[0] == '.' {
-			dotted = true
-		}
-	}
-	if f.nested != nil {
-		return dotted && f.nested.matchObject(object, want+".") || (value != nil || !dotted) && f.nested.matchValue(value)
-	}
-	found := false
-	for element := range elements(value) {
-		if element[0] != '{' {
-			if found = true; anyRule(f.rules, parseScalar(element)) {
-				return true
-			}
-		}
-	}
-	return !found && f.ifAbsent
 }

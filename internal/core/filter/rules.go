@@ -39,10 +39,13 @@ func (s scalar) equal(o scalar) bool {
 	return s == o
 }
 
+// Numbers from exactBelow on may need an exact comparison, whose work is exactWork.
+const exactBelow, exactWork = 1 << 53, 1024
+
 // compare orders two numbers, of which one is finite. Large ones are compared exactly, because a
 // float64 confuses neighboring IDs.
 func (s scalar) compare(o scalar) int {
-	const exactBelow, maxDigits = 1 << 53, 400 // maxDigits bounds the work, and exceeds those of any finite integer
+	const maxDigits = 400 // bounds the work, and exceeds the digits of any finite integer
 	if s.number != o.number || math.Abs(s.number) < exactBelow || max(len(s.text), len(o.text)) > maxDigits {
 		return cmp.Compare(s.number, o.number)
 	}
@@ -51,10 +54,20 @@ func (s scalar) compare(o scalar) int {
 	return a.Cmp(b)
 }
 
-type rule func(scalar) bool
+// rule is an entry in a field's list, with an estimate of the work that testing it takes.
+type rule struct {
+	test        func(scalar) bool
+	comparisons int // or their equivalent
+	workPerByte int // of a string
+}
 
-func anyRule(rules []rule, s scalar) bool {
-	return slices.ContainsFunc(rules, func(r rule) bool { return r(s) })
+func newRule(test func(scalar) bool) rule { return rule{test: test, comparisons: 1} }
+
+func (r rule) work(s scalar) int {
+	if s.isNumber && math.Abs(s.number) >= exactBelow {
+		return r.comparisons * exactWork
+	}
+	return r.comparisons*ruleWork + r.workPerByte*len(s.text)
 }
 
 func compileRules(list []any) (rules []rule, ifAbsent bool, err error) {
@@ -71,7 +84,7 @@ func compileRules(list []any) (rules []rule, ifAbsent bool, err error) {
 			if !ok {
 				err = errors.New("exists takes true or false")
 			}
-			r, ifAbsent = func(scalar) bool { return exists }, ifAbsent || !exists
+			r, ifAbsent = newRule(func(scalar) bool { return exists }), ifAbsent || !exists
 		case "numeric":
 			r, err = numeric(operand)
 		case "anything-but":
@@ -100,9 +113,9 @@ func operation(item any) (operator string, operand any) {
 func literal(item any) (rule, error) {
 	text, err := json.Marshal(item)
 	if err != nil || text[0] == '{' || text[0] == '[' {
-		return nil, errors.New("expected a string, number, boolean or null, or an object with one operator")
+		return rule{}, errors.New("expected a string, number, boolean or null, or an object with one operator")
 	}
-	return parseScalar(text).equal, nil
+	return newRule(parseScalar(text).equal), nil
 }
 
 func anythingBut(item any) (_ rule, err error) {
@@ -112,7 +125,7 @@ func anythingBut(item any) (_ rule, err error) {
 		list = []any{operand}
 	}
 	if len(list) == 0 {
-		return nil, errors.New("the list after anything-but is empty")
+		return rule{}, errors.New("the list after anything-but is empty")
 	}
 	excluded := make([]rule, len(list))
 	for i, value := range list {
@@ -122,11 +135,16 @@ func anythingBut(item any) (_ rule, err error) {
 			excluded[i], err = stringRule(operator, value)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("anything-but: %w", err)
+			return rule{}, fmt.Errorf("anything-but: %w", err)
 		}
 	}
-	return func(s scalar) bool { return !anyRule(excluded, s) }, nil
+	return rule{
+		test:        func(s scalar) bool { return !slices.ContainsFunc(excluded, func(r rule) bool { return r.test(s) }) },
+		comparisons: len(list) * excluded[0].comparisons, workPerByte: len(list) * slices.MaxFunc(excluded, byWorkPerByte).workPerByte,
+	}, nil
 }
+
+func byWorkPerByte(a, b rule) int { return a.workPerByte - b.workPerByte }
 
 // comparison is an operator of a numeric rule, as the outcomes that it accepts, and its operand.
 type comparison struct {
@@ -143,7 +161,7 @@ func numeric(operand any) (rule, error) {
 	invalid := errors.New(`numeric takes a comparison such as ["<", 5], or a range such as [">", 0, "<=", 5]`)
 	list, _ := operand.([]any)
 	if len(list) != 2 && len(list) != 4 {
-		return nil, invalid
+		return rule{}, invalid
 	}
 	var all []comparison
 	for pair := range slices.Chunk(list, 2) {
@@ -151,43 +169,46 @@ func numeric(operand any) (rule, error) {
 		number, _ := pair[1].(json.Number)
 		_, err := number.Float64()
 		if err != nil || !slices.Contains([]string{"<", "<=", "=", ">=", ">"}, operator) {
-			return nil, invalid
+			return rule{}, invalid
 		}
 		all = append(all, comparison{operator[0] == '<', strings.HasSuffix(operator, "="), operator[0] == '>', parseScalar([]byte(number))})
 	}
 	low, high := all[0], all[len(all)-1]
 	if len(all) == 2 && !(low.greater && high.less && low.bound.compare(high.bound) < 0) {
-		return nil, invalid
+		return rule{}, invalid
 	}
-	return func(s scalar) bool { return s.isNumber && low.accepts(s) && high.accepts(s) }, nil
+	return newRule(func(s scalar) bool { return s.isNumber && low.accepts(s) && high.accepts(s) }), nil
 }
 
 func stringRule(operator string, operand any) (_ rule, err error) {
-	fold := func(s string) string { return s }
+	r, fold := rule{comparisons: 2}, func(s string) string { return s }
 	if inner, value := operation(operand); inner == "equals-ignore-case" && (operator == "prefix" || operator == "suffix") {
-		fold, operand = strings.ToLower, value
+		fold, operand, r.workPerByte = strings.ToLower, value, 16
 	}
 	want, isString := operand.(string)
 	want = fold(want)
-	var test func(string) bool
+	var matches func(string) bool
 	switch operator {
 	case "prefix":
-		test = func(s string) bool { return strings.HasPrefix(fold(s), want) }
+		matches = func(s string) bool { return strings.HasPrefix(fold(s), want) }
 	case "suffix":
-		test = func(s string) bool { return strings.HasSuffix(fold(s), want) }
+		matches = func(s string) bool { return strings.HasSuffix(fold(s), want) }
 	case "equals-ignore-case":
-		test = func(s string) bool { return strings.EqualFold(s, want) }
+		matches = func(s string) bool { return strings.EqualFold(s, want) }
 	case "wildcard":
-		test, err = wildcard(want)
+		matches, err = wildcard(want)
+		r.workPerByte = 2
 	case "cidr":
-		test, err = cidr(want)
+		matches, err = cidr(want)
+		r.comparisons, r.workPerByte = 16, 1
 	default:
-		return nil, fmt.Errorf("unknown operator %q", operator)
+		return r, fmt.Errorf("unknown operator %q", operator)
 	}
 	if !isString {
-		return nil, fmt.Errorf("%s takes a string", operator)
+		return r, fmt.Errorf("%s takes a string", operator)
 	}
-	return func(s scalar) bool { return s.isString && test(s.text) }, err
+	r.test = func(s scalar) bool { return s.isString && matches(s.text) }
+	return r, err
 }
 
 func cidr(text string) (func(string) bool, error) {

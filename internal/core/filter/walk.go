@@ -22,7 +22,7 @@ func elements(value []byte) iter.Seq[[]byte] {
 	}
 }
 
-// members yields the decoded names and the values of an object, which may be nil.
+// members yields the quoted names and the values of an object, which may be nil.
 func members(object []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(name, value []byte) bool) {
 		for {
@@ -30,7 +30,7 @@ func members(object []byte) iter.Seq2[[]byte, []byte] {
 			if name, object = cutValue(object, "{},"); name == nil {
 				return
 			}
-			if value, object = cutValue(object, ":"); !yield(unquote(name), value) {
+			if value, object = cutValue(object, ":"); !yield(name, value) {
 				return
 			}
 		}
@@ -54,10 +54,8 @@ func cutValue(text []byte, punctuation string) (value, rest []byte) {
 		case c == ']' || c == '}':
 			depth--
 		case c == '"':
-			for i++; text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
+			for i = plainEnd(text, i+1); text[i] != '"'; {
+				i = plainEnd(text, i+2) // after an escape
 			}
 		}
 	}
