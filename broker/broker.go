@@ -131,6 +131,7 @@ func assemble(cfg Config, deps Deps) *Broker {
 	b.balance = balance.New(b.groups, b.control, b.controller, cfg.ManualBalance)
 	b.fetch = fetch.New(b.groups, b.throttle, b.keys, fetch.Config{
 		UnlimitedConsumers: cfg.UnlimitedConsumers,
+		FilterRate:         cfg.FilterRate,
 		Peer:               func(node string) fetch.Peer { return deps.Peers.Peer(node) },
 	})
 	b.unread = unread.New(b.groups, b.control, b.fetch.Views())

@@ -31,6 +31,8 @@ type Config struct {
 	Quotas bool
 	// UnlimitedConsumers lets a registered consumer ask to read without a rate limit.
 	UnlimitedConsumers bool
+	// FilterRate is how many bytes per second the filters of all subscriptions may scan. 0 means 64 MiB for each CPU.
+	FilterRate int
 	// LifecycleDelay is how long a stream stays CREATING, UPDATING or DELETING at least.
 	LifecycleDelay time.Duration
 	// AwaitChanges makes a call that creates, updates, reshards or deletes a stream or delivery stream

@@ -16,12 +16,13 @@ type ConsumerInfo struct {
 	CreatedSec int64
 	Stream     string
 	StreamARN  string
+	Filter     string // the pattern of the attached filter, or ""
 }
 
 func (b *Broker) consumerInfo(name string, c *metadata.Consumer) ConsumerInfo {
 	return ConsumerInfo{
 		Name: c.Name, ARN: b.consumerARN(name, c.Name, c.CreatedSec), Status: c.StatusAt(b.cluster.MetadataTimeMs()).String(),
-		CreatedSec: c.CreatedSec, Stream: name, StreamARN: b.StreamARN(name),
+		CreatedSec: c.CreatedSec, Stream: name, StreamARN: b.StreamARN(name), Filter: c.Filter,
 	}
 }
 

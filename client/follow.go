@@ -62,6 +62,9 @@ func (c *Client) Follow(ctx context.Context, name string, from From, opts ...Sub
 	for _, o := range opts {
 		o(&cfg)
 	}
+	if err := checkFilter(cfg.filter); err != nil {
+		return nil, err
+	}
 	c.routing.mapOf(name) // so that the leaders are more likely known when the shards start
 	shards, err := c.ListShards(ctx, name, from.filter())
 	if err != nil {

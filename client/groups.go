@@ -30,6 +30,9 @@ type Heartbeat struct {
 	Sequence uint64
 	// Release is how long the member may keep a revoked shard. The minimum and default is Session.
 	Release time.Duration
+	// Filter is the pattern with which the member subscribes; see WithFilter. The heartbeat that creates the
+	// group stores it, and one with another filter fails with stream.CodeInvalidArgument.
+	Filter string
 }
 
 // HeldLease identifies a lease by shard and epoch.
@@ -75,6 +78,7 @@ type ConsumerGroup struct {
 	Members    int
 	Generation uint64
 	Created    time.Time
+	Filter     string // the pattern that all members must have, or ""
 }
 
 // ConsumerGroupInfo describes a consumer group with its members and shards.
@@ -113,15 +117,21 @@ func (c *Client) consumerGroups(kind callKind) runnelv1.GroupServiceClient {
 // Heartbeat joins a consumer group of the named stream, renews the membership, or leaves the group.
 // It returns the member's current leases.
 func (c *Client) Heartbeat(ctx context.Context, name string, h Heartbeat) (Leases, error) {
+	if err := checkFilter(h.Filter); err != nil {
+		return Leases{}, err
+	}
 	req := &runnelv1.HeartbeatRequest{
 		Stream: name, Group: h.Group, Member: h.Member, Label: h.Label, Leave: h.Leave,
-		SessionMs: count(int(h.Session.Milliseconds())), Start: h.Start.message(),
+		SessionMs: count(int(h.Session.Milliseconds())), Start: h.Start.message(), Filter: h.Filter,
 		StreamId: uint64(h.StreamID), Sequence: h.Sequence, ReleaseMs: uint32(min(max(h.Release.Milliseconds(), 0), math.MaxInt32)),
 	}
 	for _, l := range h.Held {
 		req.Held = append(req.Held, &runnelv1.HeldLease{Shard: l.Shard, Epoch: l.Epoch})
 	}
 	resp, err := c.consumerGroups(idempotent).Heartbeat(ctx, req)
+	if err == nil && h.Filter != "" && !h.Leave && !resp.GetFiltered() {
+		return Leases{}, errFilterIgnored()
+	}
 	out := Leases{
 		Next: time.Duration(resp.GetNextMs()) * time.Millisecond, Generation: resp.GetGeneration(),
 		StreamID: stream.StreamID(resp.GetStreamId()), Release: time.Duration(resp.GetReleaseMs()) * time.Millisecond,
@@ -190,7 +200,7 @@ func (c *Client) DeleteGroup(ctx context.Context, name, group string, force bool
 }
 
 func consumerGroup(m *runnelv1.GroupSummary) ConsumerGroup {
-	return ConsumerGroup{Name: m.GetName(), Members: int(m.GetMembers()), Generation: m.GetGeneration(), Created: timeOf(m.GetCreatedMs())}
+	return ConsumerGroup{Name: m.GetName(), Members: int(m.GetMembers()), Generation: m.GetGeneration(), Created: timeOf(m.GetCreatedMs()), Filter: m.GetFilter()}
 }
 
 func consumerGroupInfo(m *runnelv1.DescribeGroupResponse) ConsumerGroupInfo {

@@ -32,6 +32,8 @@ type subscribing struct {
 	maxStale      time.Duration
 	streamID      stream.StreamID // 0 until it is known
 	onExpired     func(Expired)
+	filter        string
+	onSkipped     func(Skipped)
 }
 
 // WithCredit sets the flow-control window: the maximum bytes of unread records, in flight or
@@ -62,12 +64,13 @@ type Subscription struct {
 	message message   // the last one; its list of blocks is reused
 	lent    lending
 	of      shardOf
-	granted int    // credit given and not used up by blocks that came
-	strayed bool   // node asks another one for what it sends
-	ended   bool   // everything of a closed shard was read
-	failed  int    // attempts since the last message
-	holder  string // of the consumer's place; "" before the first attempt
-	attempt uint32 // of the holder
+	granted int     // credit given and not used up by blocks that came
+	strayed bool    // node asks another one for what it sends
+	ended   bool    // everything of a closed shard was read
+	failed  int     // attempts since the last message
+	holder  string  // of the consumer's place; "" before the first attempt
+	attempt uint32  // of the holder
+	skipped Skipped // since it connected
 
 	mu          sync.Mutex
 	calls       int                     // of Next
@@ -288,6 +291,7 @@ func (s *Subscription) batch(m *message, a *borrow.Arena) (*Batch, error) {
 		return nil, err
 	}
 	s.granted -= bytes
+	s.countSkipped(m.push.Skipped, m.push.NotJSON)
 	if !planted.On(planted.FollowerRepeats) {
 		s.from = AtPosition(m.push.Next)
 	}
@@ -375,13 +379,16 @@ func (s *Subscription) start(ctx context.Context) (source, error) {
 	if started == nil {
 		return nil, stream.Errorf(stream.CodeInternal, "invalid server response: the subscription did not begin with a started message")
 	}
+	if s.opts.filter != "" && !started.GetFiltered() {
+		return nil, errFilterIgnored()
+	}
 	// The creation time covers servers that ignore the stream's ID, and a new cluster at the same address.
 	if s.of.createdSec != 0 && s.of.createdSec != started.GetCreatedSec() {
 		return nil, errReplaced(s.name)
 	}
 	s.of, s.opts.streamID = shardOf{started.GetCreatedSec(), started.GetShard()}, cmp.Or(stream.StreamID(started.GetStreamId()), s.opts.streamID)
 	s.from = AtPosition(stream.Position(started.GetNext()))
-	s.granted = s.opts.credit
+	s.granted, s.skipped = s.opts.credit, Skipped{}
 	return push, nil
 }
 

@@ -66,7 +66,7 @@ func (s *subscribing) check() error {
 	case s.unlimited && s.consumer == "":
 		return stream.Errorf(stream.CodeValidation, "the Unlimited option requires AsConsumer")
 	}
-	return nil
+	return checkFilter(s.filter)
 }
 
 // startMessage is the first message of the next connection.
@@ -74,6 +74,7 @@ func (s *Subscription) startMessage() *runnelv1.SubscribeStart {
 	m := &runnelv1.SubscribeStart{
 		Stream: s.name, Shard: s.shard, From: s.from.message(), Credit: uint64(s.opts.credit), MaxStaleMs: uint32(s.opts.maxStale.Milliseconds()),
 		StreamId: uint64(s.opts.streamID), ReportExpired: s.opts.onExpired != nil, AcceptCompressed: true, AcceptVector: true,
+		Filter: s.opts.filter,
 	}
 	if s.opts.consumer == "" {
 		return m

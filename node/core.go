@@ -48,6 +48,7 @@ func (c core) Register(r *service.Registry) error {
 	operatorapi.RegisterCaps(r, n.broker, home)
 	operatorapi.RegisterCompression(r, n.broker, home)
 	operatorapi.RegisterUndo(r, n.broker, home, n.guard().Decides())
+	operatorapi.RegisterFilters(r, n.broker, home)
 	operatorapi.RegisterRepair(r, n.broker, home)
 	operatorapi.RegisterStreamRestore(r, n.broker)
 	operatorapi.RegisterStrictAuth(r, n.agreement.auth)

@@ -292,6 +292,7 @@ func (n *Node) observe() {
 	observe.RegisterGroups(n.registry, n.host.Status)
 	observe.RegisterCertificates(n.registry, n.certificates)
 	observe.RegisterConsumerGroups(n.registry, n.broker.GroupLags, n.broker.GroupActivities)
+	n.observeFilters()
 }
 
 // ErrDisk is matched by the reason of a node that failed because a write or a

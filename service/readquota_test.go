@@ -324,6 +324,8 @@ func TestTieredAndEncryptedRecordsArePaced(t *testing.T) {
 			return evicted >= backlogRecords<<20
 		})
 		b.takes(pacedBacklog, "a subscription", b.subscriber())
+		time.Sleep(time.Minute) // refills the allowance
+		b.takes(pacedBacklog, "a subscription with a filter", b.subscriber(client.WithFilter(`{"data": {"N": [1]}}`)))
 	})
 }
 

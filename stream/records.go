@@ -127,6 +127,9 @@ type SubscriptionEvent struct {
 	Children []ChildShard
 	// Expired describes the records that expired before Blocks, if the subscription asked for that.
 	Expired ExpiredRange
+	// Skipped counts the records that filters have skipped since the subscription started, and NotJSON
+	// those among them whose data is not JSON. With a filter, Next can advance without any Blocks.
+	Skipped, NotJSON uint64
 }
 
 // ExpiredRange describes records of a shard that expired before a reader got to them: those with

@@ -67,6 +67,7 @@ func (s *groupService) Heartbeat(ctx context.Context, req *runnelv1.HeartbeatReq
 		Member: req.GetMember(), Label: req.GetLabel(), Leave: req.GetLeave(), Start: broker.From{Kind: broker.TrimHorizon},
 		Session:  time.Duration(cmp.Or(req.GetSessionMs(), uint32(broker.DefaultGroupSession.Milliseconds()))) * time.Millisecond,
 		StreamID: stream.StreamID(req.GetStreamId()), Sequence: req.GetSequence(), Release: time.Duration(req.GetReleaseMs()) * time.Millisecond,
+		Filter: req.GetFilter(),
 	}
 	var startErr error
 	if req.GetStart() != nil {
@@ -91,7 +92,7 @@ func (s *groupService) Heartbeat(ctx context.Context, req *runnelv1.HeartbeatReq
 	return &runnelv1.HeartbeatResponse{
 		NextMs: clamp(int(leases.Next.Milliseconds())), Generation: leases.Generation,
 		StreamId: uint64(leases.StreamID), ReleaseMs: uint32(leases.Release.Milliseconds()),
-		Leases: lists.Map(leases.Leases, leaseMessage),
+		Leases: lists.Map(leases.Leases, leaseMessage), Filtered: leases.Filtered,
 	}, nil
 }
 
@@ -162,7 +163,7 @@ func (s *groupService) ListGroups(ctx context.Context, req *runnelv1.ListGroupsR
 }
 
 func groupMessage(g broker.ConsumerGroupInfo) *runnelv1.GroupSummary {
-	return &runnelv1.GroupSummary{Name: g.Name, Members: clamp(g.Size), Generation: g.Generation, CreatedMs: g.CreatedMs}
+	return &runnelv1.GroupSummary{Name: g.Name, Members: clamp(g.Size), Generation: g.Generation, CreatedMs: g.CreatedMs, Filter: g.Filter}
 }
 
 func (s *groupService) DescribeGroup(ctx context.Context, req *runnelv1.DescribeGroupRequest) (*runnelv1.DescribeGroupResponse, error) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
+	"github.com/runnel-io/runnel/api/internal/pace"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/compression"
@@ -48,6 +49,9 @@ type pusher[S Subscription] struct {
 	due    time.Time // when the next message should be sent
 	waits  bool      // it has caught up, so the next step waits for new records
 	told   bool      // the client has had a message about records
+
+	filtered bool // the client has asked for a filter
+	progress pace.Progress
 
 	patience   context.Context // ends when the client is to hear something; nil before the first wait
 	impatience context.CancelFunc
@@ -95,6 +99,7 @@ func (p *pusher[S]) begin(ctx context.Context, start *runnelv1.SubscribeStart) e
 	}
 	begins := sub.Idle()
 	p.sub, p.at, p.stream, p.shard = sub, begins.Next, of.Stream, begins.Shard.ID.Index
+	p.filtered = terms.Filter != ""
 	p.credit.Add(start.GetCredit())
 	return nil
 }
@@ -105,6 +110,7 @@ func (p *pusher[S]) announce() error {
 	return p.out.Send(&runnelv1.SubscribeResponse{Response: &runnelv1.SubscribeResponse_Started{
 		Started: &runnelv1.SubscribeStarted{
 			CreatedSec: begins.Shard.Start.CreatedSec, Shard: p.shard, Next: uint64(p.at), StreamId: uint64(begins.Shard.ID.Stream),
+			Filtered: p.filtered,
 		},
 	}})
 }
@@ -117,7 +123,7 @@ func allowSubscription(ctx context.Context, as broker.Resource) error {
 // termsOf is what a subscriber asks for beside the place.
 func termsOf(m *runnelv1.SubscribeStart) (broker.Terms, error) {
 	t := broker.Terms{MaxStale: time.Duration(m.GetMaxStaleMs()) * time.Millisecond}
-	t.StreamID, t.ReportExpired = stream.StreamID(m.GetStreamId()), m.GetReportExpired()
+	t.StreamID, t.ReportExpired, t.Filter = stream.StreamID(m.GetStreamId()), m.GetReportExpired(), m.GetFilter()
 	c := m.GetConsumer()
 	if c == nil {
 		return t, nil
@@ -311,6 +317,11 @@ func (p *pusher[S]) sendAll(m *pushed) error {
 	if err := p.sendExpired(m); err != nil {
 		return err
 	}
+	if len(blocks) == 0 && m.Skipped > 0 {
+		if err := p.sendSkipped(m); err != nil {
+			return err
+		}
+	}
 	for len(blocks) > 0 {
 		n, bytes := flow.Fitting(blocks, p.credit.Left(), 3*pushBytes) // the largest read, with the overhead of its records
 		if n == 0 {
@@ -344,6 +355,20 @@ func (p *pusher[S]) sendAll(m *pushed) error {
 	return nil
 }
 
+// sendSkipped moves past a read in which a filter selected nothing. The end of a shard must be preceded by
+// its position, which a consumer group's last checkpoint needs.
+func (p *pusher[S]) sendSkipped(m *pushed) error {
+	p.at, p.need = max(p.at, m.Next), 0
+	p.giveBack(m.held)
+	switch {
+	case m.Ended:
+		return p.send(nil, 1, m.SubscriptionEvent, held{})
+	case p.progress.Due(m.MillisBehind):
+		return p.send(nil, m.MillisBehind, m.SubscriptionEvent, held{})
+	}
+	return nil
+}
+
 // sendExpired reports the records that expired before those of m, if there are any.
 func (p *pusher[S]) sendExpired(m *pushed) error {
 	if m.Expired.Next == 0 {
@@ -353,7 +378,7 @@ func (p *pusher[S]) sendExpired(m *pushed) error {
 	err := p.out.Send(&runnelv1.SubscribeResponse{Response: &runnelv1.SubscribeResponse_Expired{
 		Expired: &runnelv1.SubscribeExpired{From: uint64(m.Expired.From), Next: uint64(p.at), Certain: m.Expired.Certain},
 	}})
-	if err != nil || len(m.Blocks) > 0 || m.Ended {
+	if err != nil || len(m.Blocks) > 0 || m.Ended || m.Skipped > 0 {
 		return err
 	}
 	return p.send(nil, m.MillisBehind, m.SubscriptionEvent, m.held) // the subscriber may have caught up
@@ -373,7 +398,12 @@ func (p *pusher[S]) starve(need int) error {
 func (p *pusher[S]) send(blocks []broker.ReadBlock, behind int64, of broker.SubscriptionEvent, h held) (err error) {
 	p.behind, p.told = behind, true
 	begun := p.service.cfg.Trace.Now()
-	p.due, err = p.out.push(wire.Push{Next: p.at, MillisBehind: behind, StaleMs: of.StaleMs, Forwarded: of.Forwarded}, blocks, h)
+	if of.Skipped > 0 {
+		p.progress.Sent(behind)
+	}
+	p.due, err = p.out.push(wire.Push{
+		Next: p.at, MillisBehind: behind, StaleMs: of.StaleMs, Forwarded: of.Forwarded, Skipped: of.Skipped, NotJSON: of.NotJSON,
+	}, blocks, h)
 	if n := len(blocks); n > 0 {
 		p.need = 0
 		p.service.cfg.Trace.Passed(tracing.Push, tracing.Records{Stream: p.stream, Shard: p.shard, First: blocks[0].First, Last: blocks[n-1].Last}, begun, err)

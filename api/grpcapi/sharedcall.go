@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/api/grpcapi/internal/flow"
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/internal/core/filter"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/lib/wake"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -166,7 +167,11 @@ func (c *sharedCall) member(id uint64) *member {
 
 // start adds a member, or tells the client why not. An error ends the call.
 func (c *sharedCall) start(id uint64, start *runnelv1.SubscribeStart) error {
-	size := proto.Size(start)
+	if pattern := start.GetFilter(); len(pattern) > filter.MaxPatternBytes {
+		_, tooLong := filter.Parse(pattern)
+		return c.reject(id, tooLong)
+	}
+	size := proto.Size(start) - len(start.GetFilter())
 	if size > maxStartBytes {
 		return c.reject(id, stream.Errorf(stream.CodeValidation, "the start message has %d bytes; the limit is %d", size, maxStartBytes))
 	}

@@ -78,6 +78,7 @@ func samples() []Command {
 		&UpdateDelivery{Name: "n", Version: 3, Definition: []byte{4}},
 		&AddGroups{Kind: 1, Count: 300, Homes: []string{"a", "b"}},
 		&SetCompression{Name: "n", Compression: 3},
+		&SetConsumerFilter{Resource: r, Pattern: "p"},
 		&BeginMove{Stream: 7, Moves: []spans.Move{{Shard: 1, To: 2}}},
 		&FinishMove{Stream: 7, Shards: []ShardHistory{{1, &spans.History{Moves: 3, Head: 2, Spans: []spans.Span{{Group: 4, Last: 9, LastMs: 8}}, DroppedLast: 5, Former: []uint32{4}}}}},
 		&DropSpans{Stream: 7, Shards: []ShardHistory{{1, &spans.History{Moves: 3, Head: 2, DroppedLast: 9, Former: []uint32{4}}}}},

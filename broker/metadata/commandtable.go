@@ -65,6 +65,7 @@ var commandTable = newTable(
 	define(52, (*Machine).beginMove, traits{blockedByBackup: true, minVersion: VersionRepair}),
 	define(53, (*Machine).finishMove, traits{minVersion: VersionRepair}),
 	define(54, (*Machine).dropSpans, traits{blockedByBackup: true, minVersion: VersionRepair}),
+	define(55, (*Machine).setConsumerFilter, traits{rate: perAccount(100), minVersion: VersionStrictAuth}),
 	define(58, (*Machine).setUndoPeriod, traits{rate: perAccount(5), freesSpace: true, minVersion: VersionStrictAuth}),
 	define(59, (*Machine).setProtection, traits{rate: perStream(5), freesSpace: true, minVersion: VersionStrictAuth}),
 	define(60, (*Machine).deleteAtOnce, traits{rate: perAccount(5), freesSpace: true, updatesStream: true, blockedByBackup: true, minVersion: VersionStrictAuth}),

@@ -24,7 +24,7 @@ var releasedNumbers = map[byte]string{
 	36: "RegisterConsumer", 37: "DeregisterConsumer", 38: "SetCommitment", 39: "AddKey", 40: "ChangeKey",
 	41: "RenewDataKey", 42: "Rescale", 43: "Sealed", 44: "CreateDelivery", 45: "UpdateDelivery",
 	46: "MoveDelivery", 47: "TagDelivery", 48: "SetDocument", 49: "UpdateDelivery",
-	50: "AddGroups", 51: "SetCompression", 52: "BeginMove", 53: "FinishMove", 54: "DropSpans",
+	50: "AddGroups", 51: "SetCompression", 52: "BeginMove", 53: "FinishMove", 54: "DropSpans", 55: "SetConsumerFilter",
 	100: "GrowKind", 101: "Reroute", 160: "SetQueue",
 	66: "BeginRestore", 67: "FinishRestore", 68: "CreateCopy", 69: "ReshardCopy", 70: "SetRole",
 	58: "SetUndoPeriod", 59: "SetProtection", 60: "DeleteAtOnce", 61: "Undelete", 62: "RestoreRetention", 63: "KeepDone", 64: "PurgeKept", 65: "Purged",

@@ -18,6 +18,7 @@ type Consumer struct {
 	GoneMs     int64  `json:"GoneMs"`     // it is DELETING until then; 0 = it stays
 	Tags       []Tag  `json:"Tags"`       // by key
 	Policy     string `json:"Policy"`
+	Filter     string `json:"Filter,omitzero"` // the pattern that its subscriptions apply
 }
 
 // ConsumerStatus is where a consumer is in its life.

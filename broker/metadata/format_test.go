@@ -75,6 +75,7 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 		name + "03" + "0104",
 		"01" + "ac02" + "02" + "0161" + "0162",
 		name + "03",
+		target + "0170",
 		"07" + "01" + "0102",
 		"07" + "01" + "01" + "03020500" + "01040908" + "0104",
 		"07" + "01" + "01" + "03020900" + "00" + "0104",
@@ -132,6 +133,7 @@ func TestRowsAreWhatTheFormatSays(t *testing.T) {
 			sys.encode(),
 		},
 		{"freeze", "01" + zeros[2:] + "01" + "ac02", freeze{[16]byte{15: 1}, 300}.encode()},
+		{"consumer with a filter", "01" + "0000000000" + "1401" + "0170", encodeConsumer(&Consumer{Filter: "p"})},
 		{"consumer", "01" + "02" + "03" + "04" + "01" + "0161" + "0162" + "027b7d", encodeConsumer(&Consumer{
 			Name: "c", CreatedSec: 2, ReadyMs: 3, GoneMs: 4, Tags: []Tag{{"a", "b"}}, Policy: "{}",
 		})},

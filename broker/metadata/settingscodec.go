@@ -70,11 +70,17 @@ func (c *Consumer) fields(f *codec) {
 	f.String(&c.Policy)
 }
 
-func encodeConsumer(c *Consumer) []byte { return encode(c.fields) }
+// rowFields has the added fields, which cannot be in fields, because BeginRestore has a list of those.
+func (c *Consumer) rowFields(f *codec) {
+	c.fields(f)
+	f.AddedString(20, &c.Filter)
+}
+
+func encodeConsumer(c *Consumer) []byte { return encode(c.rowFields) }
 
 func decodeConsumer(name string, b []byte) (*Consumer, error) {
 	c := &Consumer{Name: name}
-	return c, decode(b, fmt.Sprintf("metadata row of consumer %q", name), c.fields)
+	return c, decode(b, fmt.Sprintf("metadata row of consumer %q", name), c.rowFields)
 }
 
 func (m *Machine) restoreSettings(r storage.Reader) error {

@@ -21,7 +21,8 @@ type ConsumerGroup struct {
 type GroupRecord struct {
 	ConsumerGroup
 	CreatedMs  int64  `json:"CreatedMs"`
-	Generation uint64 `json:"Generation"` // grows with every KeepGroup
+	Generation uint64 `json:"Generation"`      // grows with every KeepGroup
+	Filter     string `json:"Filter,omitzero"` // the pattern that all members must have
 }
 
 // Owner is a member of a consumer group that a shard is leased to.
@@ -133,7 +134,10 @@ type DropCheckpoints struct {
 	Fence  Fence
 }
 
-func (c KeepGroup) apply(m *Machine, b *storage.Batch) (Answer, error) {
+func (c KeepGroup) apply(m *Machine, b *storage.Batch) (Answer, error) { return c.keep(m, b, nil) }
+
+// keep also replaces the group's filter, unless that is nil.
+func (c KeepGroup) keep(m *Machine, b *storage.Batch, filter *string) (Answer, error) {
 	k := key.ConsumerGroup(m.group, c.Of.Stream, c.Of.Name)
 	v, ok, err := m.batch.rows.Get(m.store, k)
 	if err != nil {
@@ -147,7 +151,9 @@ func (c KeepGroup) apply(m *Machine, b *storage.Batch) (Answer, error) {
 	} else if !c.Make {
 		return Answer{Refusal: stream.Errorf(stream.CodeNotFound, "consumer group %s not found", c.Of.Name)}, nil
 	}
-	row.ConsumerGroup = c.Of
+	if row.ConsumerGroup = c.Of; filter != nil {
+		row.Filter = *filter
+	}
 	if row.Generation, err = m.takeNumber(b); err != nil {
 		return Answer{}, err
 	}

@@ -25,6 +25,7 @@ func consumerSamples() []sample {
 		{DropCheckpoints{Of: readers, Shards: []uint32{300}}, "011903ac02" + "070772656164657273" + "01ac02"},
 		{MoveCheckpoints{Of: readers, To: []Place{{1, 300}}, Fence: 9}, "011a03ac02" + "070772656164657273" + "09" + "0101ac02"},
 		{DropCheckpoints{Of: readers, Shards: []uint32{300}, Fence: 9}, "011b03ac02" + "070772656164657273" + "09" + "01ac02"},
+		{SetGroupFilter{KeepGroup{Of: readers, Make: true}, "p"}, "011c03ac02" + "070772656164657273" + "01" + "0170"},
 	}
 }
 
@@ -52,6 +53,10 @@ func TestConsumerCommandsAreWhatTheFormatSays(t *testing.T) {
 	}
 	if got := hex.EncodeToString(GroupRecord{CreatedMs: 300, Generation: 4}.encode()); got != "01"+"ac02"+"04" {
 		t.Errorf("consumer group: %s", got)
+	}
+	filtered := GroupRecord{CreatedMs: 300, Generation: 4, Filter: "p"}
+	if again, err := decodeGroupRecord(filtered.encode()); again != filtered || hex.EncodeToString(filtered.encode()) != "02"+"ac02"+"04"+"0170" {
+		t.Errorf("consumer group with a filter: %x becomes %+v, %v", filtered.encode(), again, err)
 	}
 }
 

@@ -47,6 +47,8 @@ func decodeConsumers(r *reader, k kind) Command {
 	switch k {
 	case kindKeepGroup:
 		return KeepGroup{Of: r.consumerGroup(), Make: r.bool()}
+	case kindSetGroupFilter:
+		return SetGroupFilter{KeepGroup{Of: r.consumerGroup(), Make: r.bool()}, r.Text()}
 	case kindDropGroups:
 		return DropGroups{Stream: stream.StreamID(r.Uint64()), Names: list(r, 1, r.Text)}
 	case kindLeaseShards:
@@ -93,15 +95,27 @@ func (c DropCheckpoints) encode(dst []byte) []byte {
 }
 
 func (g GroupRecord) encode() []byte {
-	return putUint(putUint(append(make([]byte, 0, 16), rowVersion), g.CreatedMs), g.Generation)
+	row := putUint(putUint(append(make([]byte, 0, 16), rowVersion), g.CreatedMs), g.Generation)
+	if g.Filter != "" {
+		row[0] = groupRowWithFilter
+		row = putText(row, g.Filter)
+	}
+	return row
 }
 
 func decodeGroupRecord(b []byte) (GroupRecord, error) {
 	r := newReader(b)
-	if err := r.Version("consumer group row"); err != nil {
+	filtered := len(b) > 0 && b[0] == groupRowWithFilter
+	if filtered {
+		r.Byte()
+	} else if err := r.Version("consumer group row"); err != nil {
 		return GroupRecord{}, err
 	}
 	g := GroupRecord{CreatedMs: r.Int64(), Generation: r.Uint64()}
+	if filtered {
+		g.Filter = r.Text()
+		r.Require(g.Filter != "")
+	}
 	return g, r.End("consumer group row")
 }
 

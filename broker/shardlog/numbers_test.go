@@ -14,7 +14,7 @@ var releasedNumbers = map[kind]string{
 	7: "Purge", 8: "Trim", 9: "Configure", 10: "Raise", 11: "SetSealing", 12: "Tier", 13: "Expire",
 	14: "FenceShards", 15: "AdoptShards", 16: "RetireSpans", 17: "Append", 18: "SetRole", 19: "Append",
 	20: "KeepGroup", 21: "DropGroups", 22: "LeaseShards", 23: "SaveCheckpoints",
-	24: "MoveCheckpoints", 25: "DropCheckpoints", 26: "MoveCheckpoints", 27: "DropCheckpoints",
+	24: "MoveCheckpoints", 25: "DropCheckpoints", 26: "MoveCheckpoints", 27: "DropCheckpoints", 28: "SetGroupFilter",
 	80: "KeepShards",
 }
 

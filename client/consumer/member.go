@@ -55,7 +55,7 @@ func (c *Consumer) beat(ctx context.Context) (time.Duration, error) {
 	c.heartbeats++
 	a, err := c.groups.Heartbeat(ctx, c.stream, client.Heartbeat{
 		Group: c.group, Member: c.id, Label: c.cfg.label, Held: held, Session: c.cfg.session, Start: c.cfg.start,
-		StreamID: c.streamID, Sequence: c.heartbeats, Release: c.cfg.releaseTimeout(),
+		StreamID: c.streamID, Sequence: c.heartbeats, Release: c.cfg.releaseTimeout(), Filter: c.cfg.filter,
 	})
 	if !errors.Is(ctx.Err(), context.Canceled) {
 		each(c.cfg.hooks, func(h HeartbeatHook) { h.OnHeartbeat(err) })

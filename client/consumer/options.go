@@ -25,6 +25,8 @@ type config struct {
 	borrows     bool
 	hooks       hooks
 	onExpired   func(client.Expired)
+	filter      string
+	onSkipped   func(client.Skipped)
 }
 
 func defaults() config {

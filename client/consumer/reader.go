@@ -100,7 +100,9 @@ func (r *reader) read() error {
 		if err := r.handleBatch(b); err != nil {
 			return err
 		}
-		r.arrived(nil)
+		if r.arrived(nil); r.c.cfg.filter != "" && !b.Ended {
+			r.skipTo(sub.Position())
+		}
 		if b.Ended {
 			return r.finish(sub.Position())
 		}
@@ -130,6 +132,7 @@ func (r *reader) begin(at stream.Position) {
 func (r *reader) subscribe() (*client.Subscription, error) {
 	from := r.lease.From
 	opts := []client.SubscribeOption{client.WithCredit(r.c.cfg.credit), client.WithIdle(), client.WithStreamID(r.streamID)}
+	opts = append(opts, client.WithFilter(r.c.cfg.filter), client.OnSkipped(r.c.cfg.onSkipped))
 	if report := r.c.cfg.onExpired; report != nil {
 		opts = append(opts, client.OnExpired(r.expired))
 		if r.lease.Unread {
@@ -153,11 +156,7 @@ func (r *reader) expired(e client.Expired) {
 	if !planted.On(planted.ConsumerHidesExpiry) {
 		r.c.cfg.onExpired(e)
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.done.count == r.count {
-		r.done.next = max(r.done.next, e.Next)
-	}
+	r.skipTo(e.Next)
 }
 
 // gone is why a shard can not be read on. Only what a restart of the member would not cure

@@ -29,6 +29,7 @@ type Node struct {
 	ShardLimit     int           // open shards of the account
 
 	LimitSubscriptions bool // anonymous gRPC subscriptions have a rate limit too
+	FilterRateMiB      int  // 0 for the default
 
 	Region, Account string // of callers who name no others
 
@@ -113,6 +114,10 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 	s.Add(Setting{
 		Name: "limit-subscriptions", Usage: "`on|off`: hold each anonymous gRPC subscription, as used by consumer groups and runnel tail, to 2 MiB/s per shard, even with --quotas off",
 		Default: "off", Bool: true, Parse: Switch(&d.LimitSubscriptions),
+	})
+	s.Add(Setting{
+		Name: "filter-rate", Usage: "maximum rate in `MIB` per second at which the filters of all subscriptions scan records on this node; 0 means 64 for each CPU",
+		Default: "0", Parse: Int(&d.FilterRateMiB, 0, 1<<20),
 	})
 	s.Add(Setting{
 		Name: "lifecycle-delay", Usage: "minimum `DURATION` of the CREATING, UPDATING and DELETING states", Default: "0s",

@@ -44,6 +44,7 @@ type feed struct {
 	patience time.Duration // until it is said that there is nothing
 	behind   int64         // milliseconds; 0 once there was nothing more
 	room     int           // of answers, for the event that is being sent
+	progress pace.Progress
 }
 
 // events are what a subscriber is told, until the life of the subscription or ctx is over,
@@ -64,6 +65,11 @@ func (f *feed) events(ctx context.Context) iter.Seq2[shape.Reply, error] {
 				f.told(&e, err)
 				return
 			}
+			onlySkipped := e.Skipped > 0 && len(e.Blocks) == 0 && !e.Ended
+			if onlySkipped && !f.progress.Due(e.MillisBehind) {
+				continue // keep has given back the room
+			}
+			f.progress.Sent(e.MillisBehind)
 			if !yield(func(o shape.Out) { subscriptionEvent(o, &e) }, nil) {
 				return
 			}

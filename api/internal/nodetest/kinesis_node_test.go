@@ -23,8 +23,9 @@ type object = map[string]any
 
 // caller is a client that knows nothing but JSON.
 type caller struct {
-	t   *testing.T
-	url string
+	t      *testing.T
+	url    string
+	broker *broker.Broker
 
 	account, region string
 }
@@ -34,7 +35,7 @@ func startNode(t *testing.T, change ...func(*node.Config)) *caller {
 	node := testcluster.Start(t, broker.Config{}, change...)
 	server := httptest.NewServer(awsapi.New(awsapi.Config{Services: []awsapi.Service{kinesis.Service(node.Broker(), kinesis.Config{})}}))
 	t.Cleanup(server.Close)
-	return &caller{t: t, url: server.URL, account: "000000000000", region: "us-east-1"}
+	return &caller{t: t, url: server.URL, broker: node.Broker(), account: "000000000000", region: "us-east-1"}
 }
 
 // post sends a request.

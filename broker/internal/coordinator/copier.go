@@ -37,7 +37,16 @@ func (c Copier) Read(ctx context.Context, name string, id stream.StreamID, group
 // Write replaces some checkpoints of a group on a copy, and creates the group if necessary. It fails with
 // CodeInUse if the group has members, and with CodeFenced after the promotion.
 func (c Copier) Write(ctx context.Context, name string, id stream.StreamID, group string, at []mirror.Checkpoint) error {
-	_, err := atCoordinator(ctx, c.svc, callImport, name, group, groupCall{Beat: Heartbeat{StreamID: id}, Import: at})
+	return c.WriteFiltered(ctx, name, id, group, "", at)
+}
+
+// WriteFiltered is Write that also gives the group a filter, or removes it if pattern is empty.
+func (c Copier) WriteFiltered(ctx context.Context, name string, id stream.StreamID, group, pattern string, at []mirror.Checkpoint) error {
+	pattern, err := c.svc.admitFilter(ctx, name, group, pattern)
+	if err != nil {
+		return err
+	}
+	_, err = atCoordinator(ctx, c.svc, callImport, name, group, groupCall{Beat: Heartbeat{StreamID: id, Filter: pattern}, Import: at})
 	return err
 }
 
@@ -72,6 +81,9 @@ func (svc *Service) handleImport(ctx context.Context, c groupCall) (none cluster
 		return none, err
 	}
 	t.rebalances-- // it has no members to rebalance
+	if err := t.setFilter(ctx, c.Beat.Filter); err != nil {
+		return none, err
+	}
 	return none, t.overwrite(ctx, known, wanted)
 }
 

@@ -39,6 +39,7 @@ type Heartbeat struct {
 	StreamID stream.StreamID `json:"StreamID,omitzero"`
 	Sequence uint64          `json:"Sequence,omitzero"`
 	Release  time.Duration   `json:"Release,omitzero"`
+	Filter   string          `json:"Filter,omitzero"`
 }
 
 // HeldLease names a lease.
@@ -65,7 +66,8 @@ type GroupLeases struct {
 	Generation uint64        `json:"Generation"`
 
 	StreamID stream.StreamID `json:"StreamID,omitzero"`
-	Release  time.Duration   `json:"Release,omitzero"` // how long the member may keep a revoked shard
+	Release  time.Duration   `json:"Release,omitzero"`  // how long the member may keep a revoked shard
+	Filtered bool            `json:"Filtered,omitzero"` // the group has the member's filter
 }
 
 // ConsumerGroupInfo summarizes a consumer group.
@@ -74,6 +76,7 @@ type ConsumerGroupInfo struct {
 	Size       int    `json:"Size"` // members known to the coordinator
 	Generation uint64 `json:"Generation"`
 	CreatedMs  int64  `json:"CreatedMs"`
+	Filter     string `json:"Filter,omitzero"`
 }
 
 // ConsumerGroupState describes a consumer group with its members and shards.
@@ -139,7 +142,10 @@ func asRetryable(err error) error {
 }
 
 // Heartbeat implements broker.Broker.Heartbeat, which documents it.
-func (svc *Service) Heartbeat(ctx context.Context, name, group string, beat Heartbeat) (GroupLeases, error) {
+func (svc *Service) Heartbeat(ctx context.Context, name, group string, beat Heartbeat) (_ GroupLeases, err error) {
+	if beat.Filter, err = svc.admitFilter(ctx, name, group, beat.Filter); err != nil {
+		return GroupLeases{}, err
+	}
 	return atCoordinator(ctx, svc, callHeartbeat, name, group, groupCall{Beat: beat})
 }
 
@@ -214,7 +220,7 @@ func (svc *Service) handleList(ctx context.Context, c consumersCall) ([]Consumer
 	}
 	infos := make([]ConsumerGroupInfo, len(records))
 	for i, r := range records {
-		infos[i] = ConsumerGroupInfo{Name: r.Name, Generation: r.Generation, CreatedMs: r.CreatedMs, Size: svc.table.members(r.ConsumerGroup)}
+		infos[i] = ConsumerGroupInfo{Name: r.Name, Generation: r.Generation, CreatedMs: r.CreatedMs, Filter: r.Filter, Size: svc.table.members(r.ConsumerGroup)}
 	}
 	return infos, nil
 }

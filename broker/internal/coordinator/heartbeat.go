@@ -36,6 +36,9 @@ func (svc *Service) handleHeartbeat(ctx context.Context, c groupCall) (GroupLeas
 			return GroupLeases{}, err
 		}
 	}
+	if err := t.checkFilter(ctx, c.Beat.Filter); err != nil {
+		return GroupLeases{}, err
+	}
 	if err := t.join(c.Beat); err != nil {
 		return GroupLeases{}, err
 	}
@@ -144,6 +147,9 @@ func (t *session) assign(ctx context.Context, beat Heartbeat) (GroupLeases, erro
 		if err := t.nextGeneration(ctx); err != nil {
 			return GroupLeases{}, err
 		}
+		if err := t.checkFilter(ctx, beat.Filter); err != nil { // a change with an unknown outcome may have committed
+			return GroupLeases{}, err
+		}
 	}
 	again := duty.Waiting || len(take) < len(duty.Take)
 	if len(take) > 0 {
@@ -156,6 +162,7 @@ func (t *session) assign(ctx context.Context, beat Heartbeat) (GroupLeases, erro
 		again = again || duty.Waiting || len(duty.Take) > 0 // finished shards may have unblocked their children
 	}
 	out := GroupLeases{Generation: t.record.Generation, Next: beat.Session / 3, StreamID: t.of.Stream, Release: max(beat.Session, beat.Release)}
+	out.Filtered = t.record.Filter != ""
 	if again {
 		out.Next = min(out.Next, retryHeartbeat)
 	}
@@ -245,7 +252,7 @@ func (svc *Service) handleDescribe(ctx context.Context, c groupCall) (ConsumerGr
 	}
 	members, shards := t.group.Members()
 	out := ConsumerGroupState{ConsumerGroupInfo: ConsumerGroupInfo{
-		Name: t.of.Name, Size: len(members), Generation: t.record.Generation, CreatedMs: t.record.CreatedMs,
+		Name: t.of.Name, Size: len(members), Generation: t.record.Generation, CreatedMs: t.record.CreatedMs, Filter: t.record.Filter,
 	}}
 	for i, m := range members {
 		out.Members = append(out.Members, GroupMember{ID: m.ID, Label: m.Label, Shards: shards[i], JoinedMs: m.JoinedMs, HeardMs: m.HeardMs})

@@ -50,5 +50,6 @@ func New(groups *shardgroup.Service, reads *fetch.Service) *Service {
 	cluster.Handle(c, callMoveGroups, svc.handleMove)
 	cluster.Handle(c, callLag, svc.handleLag)
 	cluster.Handle(c, callImport, svc.handleImport)
+	cluster.Handle(c, callSetFilter, svc.handleSetFilter)
 	return svc
 }

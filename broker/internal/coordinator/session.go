@@ -102,7 +102,7 @@ func (t *session) load(ctx context.Context, c groupCall, begin *stream.From) err
 	case !there && begin == nil:
 		return errNoGroup(t.of.Name, t.svc.account.Realm().Shown(c.Stream))
 	case !there:
-		if record, err = t.findOrCreate(ctx, c.Stream, *begin); err != nil {
+		if record, err = t.findOrCreate(ctx, c, *begin); err != nil {
 			return err
 		}
 	}
@@ -183,7 +183,7 @@ func pastHorizonMs(s *metadata.Stream, atMs int64) int64 {
 
 // findOrCreate checks through the log that the group does not exist before creating it, because a
 // deposed leader does not know of groups created since.
-func (t *session) findOrCreate(ctx context.Context, name string, begin stream.From) (shardlog.GroupRecord, error) {
+func (t *session) findOrCreate(ctx context.Context, c groupCall, begin stream.From) (shardlog.GroupRecord, error) {
 	if err := t.refresh(ctx); err != nil {
 		return shardlog.GroupRecord{}, err
 	}
@@ -195,7 +195,7 @@ func (t *session) findOrCreate(ctx context.Context, name string, begin stream.Fr
 	if err != nil || a.Refusal == nil {
 		return a.Group, err
 	}
-	return t.create(ctx, name, begin, seen)
+	return t.create(ctx, c, begin, seen)
 }
 
 // progress reads the checkpoints of shards. It waits for no election, because the session is locked
@@ -206,10 +206,10 @@ func (t *session) progress(ctx context.Context, shards []uint32) ([]progress, er
 
 // create creates the consumer group. The checkpoints are written first, so that once the group exists,
 // every shard has its starting position and nothing remains of an earlier group with that name.
-func (t *session) create(ctx context.Context, name string, begin stream.From, seen fences) (shardlog.GroupRecord, error) {
-	others, _, err := t.svc.ConsumerGroups(ctx, name, "", MaxConsumerGroups)
+func (t *session) create(ctx context.Context, c groupCall, begin stream.From, seen fences) (shardlog.GroupRecord, error) {
+	others, _, err := t.svc.ConsumerGroups(ctx, c.Stream, "", MaxConsumerGroups)
 	if err == nil && len(others) == MaxConsumerGroups {
-		err = stream.Errorf(stream.CodeLimitExceeded, "Stream %s has %d consumer groups, which is the limit.", t.svc.account.Realm().Shown(name), MaxConsumerGroups)
+		err = stream.Errorf(stream.CodeLimitExceeded, "Stream %s has %d consumer groups, which is the limit.", t.svc.account.Realm().Shown(c.Stream), MaxConsumerGroups)
 	}
 	if err != nil {
 		return shardlog.GroupRecord{}, err
@@ -217,7 +217,7 @@ func (t *session) create(ctx context.Context, name string, begin stream.From, se
 	if _, err := t.reset(ctx, begin, seen); err != nil { // even to the trim horizon: the new epoch fences a late reset
 		return shardlog.GroupRecord{}, err
 	}
-	a, err := t.data.Coalescer.Do(ctx, shardlog.KeepGroup{Of: t.of, Make: true})
+	a, err := t.data.Coalescer.Do(ctx, makeGroup(t.of, c.Beat.Filter))
 	return a.Group, err
 }
 

@@ -135,11 +135,12 @@ func (svc *Service) handleClaim(ctx context.Context, c claimCall) (claimResult, 
 
 // heldClaim is a subscription's side of its claim.
 type heldClaim struct {
-	svc   *Service
-	of    metadata.Resource
-	call  claimCall
-	shard shardgroup.ShardRef
-	asked time.Time
+	svc    *Service
+	of     metadata.Resource
+	call   claimCall
+	shard  shardgroup.ShardRef
+	asked  time.Time
+	filter string // of the consumer, at the last renewal
 }
 
 // SubscribeConsumer implements broker.Broker.SubscribeConsumer, which documents it.
@@ -151,6 +152,7 @@ func (svc *Service) subscribeFor(ctx context.Context, of metadata.Resource, shar
 	if t.Unlimited && svc.throttle.Enabled() && !svc.cfg.UnlimitedConsumers {
 		return nil, errLimited
 	}
+	svc.learnFilters(ctx)
 	c, err := svc.activeConsumer(ctx, of)
 	if err != nil {
 		return nil, err
@@ -160,7 +162,7 @@ func (svc *Service) subscribeFor(ctx context.Context, of metadata.Resource, shar
 		return nil, err
 	}
 	of.CreatedSec = c.CreatedSec
-	h := &heldClaim{svc: svc, of: of, shard: s.r, call: claimCall{
+	h := &heldClaim{svc: svc, of: of, shard: s.r, filter: c.Filter, call: claimCall{
 		Key:      claimKey{Shard: s.r.Shard.ID, Consumer: c.Name, Created: c.CreatedSec},
 		claimant: claimant{Token: rand.Text(), Holder: t.Holder, Attempt: t.Attempt}, Begin: true,
 	}}
@@ -169,6 +171,10 @@ func (svc *Service) subscribeFor(ctx context.Context, of metadata.Resource, shar
 	}
 	h.call.Begin = false
 	s.claim = h
+	if err := s.followAttachedFilter(); err != nil {
+		s.Close()
+		return nil, err
+	}
 	if svc.throttle.Enabled() && !t.Unlimited {
 		s.pace = svc.throttle.Pace(s.r.Shard.ID, throttle.Consumer{Name: c.Name, CreatedSec: c.CreatedSec})
 	}
@@ -233,9 +239,11 @@ func (h *heldClaim) renew(ctx context.Context) error {
 		ctx, cancel = context.WithTimeout(h.svc.cluster.Context(), ClaimEvery)
 		defer cancel()
 	}
-	if _, err := h.svc.activeConsumer(ctx, h.of); err != nil {
+	c, err := h.svc.activeConsumer(ctx, h.of)
+	if err != nil {
 		return err
 	}
+	h.filter = c.Filter
 	if err := h.ask(ctx); err != nil {
 		if stream.CodeOf(err) != stream.CodeUnavailable && (!detached || ctx.Err() == nil) {
 			return err

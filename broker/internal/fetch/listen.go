@@ -60,7 +60,7 @@ func (s *Subscription) TryNext(maxBytes int) (stream.SubscriptionEvent, localrea
 	}
 	st, _ := visibleState(g, s.r.Shard.ID)
 	switch atEnd := s.next > st.LastPosition; {
-	case s.pace.Wait() > 0 || atEnd && st.Phase != shardlog.Open:
+	case s.Rest() > 0 || atEnd && st.Phase != shardlog.Open:
 		return stream.SubscriptionEvent{}, localread.MustWait
 	case atEnd || inMemory(g, ReadRequest{Shard: s.r.Shard.ID, From: s.next, MaxBytes: math.MaxInt}):
 	case st.Mirror == nil && !nearTail(g, s.r.Shard.ID, s.next):
@@ -75,6 +75,15 @@ func (s *Subscription) TryNext(maxBytes int) (stream.SubscriptionEvent, localrea
 	if s.advance(p); !p.hasNews() {
 		return stream.SubscriptionEvent{}, localread.CaughtUp
 	}
+	return s.news(p)
+}
+
+// news returns the event of a part, past which the subscription has advanced.
+func (s *Subscription) news(p Part) (stream.SubscriptionEvent, localread.Outcome) {
+	p, err := s.filtered(p)
+	if err != nil {
+		return stream.SubscriptionEvent{}, localread.MustWait
+	}
 	return s.event(p), localread.News
 }
 
@@ -82,11 +91,12 @@ func (s *Subscription) TryNext(maxBytes int) (stream.SubscriptionEvent, localrea
 // leaves all errors to Next. The outcome is Stored again if the window has no room for its next pack.
 // The blocks are valid until the arena is released, and those under 8 KiB only until the window is.
 func (s *Subscription) Sweep(ctx context.Context, w *localread.Window, a *borrow.Arena, maxBytes int) (stream.SubscriptionEvent, localread.Outcome) {
-	if s.localReplica() == nil || s.pace.Wait() > 0 {
+	if s.localReplica() == nil || s.Rest() > 0 {
 		return stream.SubscriptionEvent{}, localread.MustWait
 	}
 	req := s.request(maxBytes)
-	req.memory = replay.Memory{Arena: a, Window: w}
+	req.memory = replay.Memory{Arena: s.arena(a), Window: w}
+	defer s.releaseArena()
 	p, err := s.tryLocal(ctx, req)
 	switch {
 	case errors.Is(err, localread.ErrWindowFull):
@@ -95,5 +105,5 @@ func (s *Subscription) Sweep(ctx context.Context, w *localread.Window, a *borrow
 		return stream.SubscriptionEvent{}, localread.MustWait
 	}
 	s.advance(p)
-	return s.event(p), localread.News
+	return s.news(p)
 }

@@ -14,12 +14,12 @@ type charge struct {
 	bytes int
 }
 
-// Rest returns how long the subscription's rate limit will delay Next.
-func (s *Subscription) Rest() time.Duration { return s.pace.Wait() }
+// Rest returns how long the subscription's rate limit, or the node's limit on scans, will delay Next.
+func (s *Subscription) Rest() time.Duration { return max(s.pace.Wait(), s.scanWait()) }
 
 // awaitPace waits until the rate limit allows a read.
 func (s *Subscription) awaitPace(ctx context.Context) error {
-	for wait := s.pace.Wait(); wait > 0; wait = s.pace.Wait() {
+	for wait := s.Rest(); wait > 0; wait = s.Rest() {
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():

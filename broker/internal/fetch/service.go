@@ -3,8 +3,11 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"hash/maphash"
+	"runtime"
+	"sync"
 
 	"golang.org/x/sync/singleflight"
 
@@ -26,6 +29,7 @@ type Peer interface {
 // Config holds the fields of broker.Config that concern reads.
 type Config struct {
 	UnlimitedConsumers bool
+	FilterRate         int
 	// Peer returns another node. It is not called on a standalone node.
 	Peer func(node string) Peer
 }
@@ -47,6 +51,10 @@ type Service struct {
 
 	tokens    tokenCache
 	gathering gathering
+
+	scans          scanLimit
+	patterns       patternTable
+	filterCounters sync.Map // *filterCounters by filterReader
 }
 
 var (
@@ -63,6 +71,7 @@ func New(groups *shardgroup.Service, quotas *throttle.Service, keys *encryption.
 		cfg: cfg, cluster: c, meta: c.Metadata(), account: groups.Account(), groups: groups, throttle: quotas, keys: keys,
 		views: shardview.New(groups, keys), watches: watches{groups: map[uint32]*watchedGroup{}},
 	}
+	svc.scans.bytesPerSecond = float64(cmp.Or(cfg.FilterRate, scanRatePerCPU*runtime.GOMAXPROCS(0)))
 	svc.tokens.seed = maphash.MakeSeed()
 	if quotas.Enabled() {
 		svc.claims.begun = quota.NewKeyed[claimKey](1)
@@ -75,5 +84,6 @@ func New(groups *shardgroup.Service, quotas *throttle.Service, keys *encryption.
 	cluster.Handle(c, callSeek, svc.handleSeek)
 	cluster.Handle(c, callPeek, svc.handlePeek)
 	cluster.Handle(c, callNumber, svc.handleNumber)
+	cluster.Handle(c, callFilterStats, svc.handleFilterStats)
 	return svc
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/core/borrow"
 	"github.com/runnel-io/runnel/internal/core/compression"
+	"github.com/runnel-io/runnel/internal/core/filter"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -45,6 +46,8 @@ type Subscription struct {
 
 	reportExpired bool
 	unreadSinceMs int64 // no record from next on arrived earlier
+
+	filter *filtering // nil unless it has had one
 }
 
 // Terms are the options of a subscription. The zero value reads from the leader, without a registered
@@ -72,6 +75,9 @@ type Terms struct {
 	ReportExpired bool
 	// AcceptCompressed allows compressed blocks in events. They yield no records until they are expanded.
 	AcceptCompressed bool
+	// Filter is a pattern that records must match, in addition to that of the Consumer. Events then come
+	// without records too.
+	Filter string
 }
 
 // Subscribe starts reading a shard at a position. It charges no read quota.
@@ -99,6 +105,9 @@ func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from st
 			return nil, err
 		}
 	}
+	if err := svc.checkFilterVersion(ctx, t.Filter); err != nil {
+		return nil, err
+	}
 	if t.ReportExpired && from.Kind == stream.TrimHorizon { // what has expired by now was not asked for
 		from.Kind, from.TimestampMs = stream.AtTimestamp, 0
 	}
@@ -115,6 +124,10 @@ func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from st
 	if t.StreamID != 0 && s.r.Stream.ID != t.StreamID { // this node had not heard of the deletion
 		s.Close()
 		return nil, svc.groups.Replaced(name)
+	}
+	if err := s.setOwnFilter(t.Filter); err != nil {
+		s.Close()
+		return nil, err
 	}
 	s.maxStale, s.reportExpired, s.acceptCompressed = t.MaxStale, t.ReportExpired, t.AcceptCompressed
 	s.acceptVector = compression.AcceptsVector(ctx)
@@ -139,12 +152,13 @@ func (s *Subscription) Next(ctx context.Context, maxBytes int) (stream.Subscript
 	if s.closed {
 		return stream.SubscriptionEvent{}, stream.Errorf(stream.CodeUnavailable, "the subscription is closed")
 	}
+	defer s.releaseArena()
 	for {
 		if s.svc.cluster.Context().Err() != nil {
 			return stream.SubscriptionEvent{}, cluster.ErrStopping
 		}
 		if s.claim != nil && s.claim.due() {
-			if err := s.claim.renew(ctx); err != nil {
+			if err := cmp.Or(s.claim.renew(ctx), s.followAttachedFilter()); err != nil {
 				return stream.SubscriptionEvent{}, err
 			}
 		}
@@ -156,7 +170,8 @@ func (s *Subscription) Next(ctx context.Context, maxBytes int) (stream.Subscript
 			return stream.SubscriptionEvent{}, err
 		}
 		if s.advance(p); p.hasNews() {
-			return s.event(p), nil
+			p, err = s.filtered(p)
+			return s.event(p), err
 		}
 		if p.Stale { // there is no leader to wait for
 			return stream.SubscriptionEvent{}, cluster.ErrNoLeader
@@ -174,7 +189,8 @@ func (s *Subscription) advance(p Part) {
 func (s *Subscription) request(maxBytes int) ReadRequest {
 	return ReadRequest{
 		From: s.next, MaxRecords: stream.MaxReadRecords, MaxBytes: max(maxBytes, 1), Whole: true, CountFrom: s.countFrom,
-		ReportExpired: s.reportExpired, UnreadSinceMs: s.unreadSinceMs, AcceptCompressed: s.acceptCompressed, acceptVector: s.acceptVector,
+		ReportExpired: s.reportExpired, UnreadSinceMs: s.unreadSinceMs, acceptVector: s.acceptVector,
+		AcceptCompressed: s.acceptCompressed && !s.filter.active(),
 	}
 }
 
@@ -186,7 +202,7 @@ const newLeaderTimeout = 2500 * time.Millisecond
 // read again.
 func (s *Subscription) read(ctx context.Context, maxBytes int) (Part, error) {
 	req := s.request(maxBytes)
-	req.memory.Arena = borrow.From(ctx)
+	req.memory.Arena = s.arena(borrow.From(ctx))
 	if s.behind {
 		if p, err := s.catchUp(ctx, req, cluster.OperationTimeout); err != nil || p.hasNews() || p.Stale {
 			return p, err
@@ -366,10 +382,14 @@ func (s *Subscription) readFromLeader(ctx context.Context, req ReadRequest) (Par
 }
 
 func (s *Subscription) event(p Part) stream.SubscriptionEvent {
+	var counts filterCounts
+	if s.filter != nil {
+		counts = s.filter.counts
+	}
 	return stream.SubscriptionEvent{
 		Shard: s.shard, Blocks: p.Blocks, Continuation: s.continuation(), Next: s.next,
 		MillisBehind: p.MillisBehind, StaleMs: s.staleMs(), Forwarded: s.forwarded, Ended: p.Ended, Children: p.Children,
-		Expired: p.Expired,
+		Expired: p.Expired, Skipped: counts[filter.Unmatched] + counts[filter.NotJSON], NotJSON: counts[filter.NotJSON],
 	}
 }
 
@@ -404,6 +424,7 @@ func (s *Subscription) Close() {
 	if s.claim != nil && !s.closed {
 		s.claim.release()
 	}
+	s.stopFiltering()
 	s.pace.Close()
 	s.listener.Stop()
 	s.waiting.close()

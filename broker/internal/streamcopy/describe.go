@@ -35,13 +35,18 @@ func (svc *Service) Describe(ctx context.Context, name string) (mirror.Local, er
 		Name: name, Identity: identity(s), CreatedMs: s.CreatedMs, RetentionHours: s.RetentionHours,
 		OnDemand: set.Mode == metadata.OnDemand, MaxRecordKiB: set.MaxRecordKiB, WarmMiBps: set.WarmMiBps, ScatterKeys: set.ScatterKeys,
 		Compression: set.Compression, Monitored: control.MetricNames(set.Metrics), Policy: set.Policy, KeyID: set.KeyID, Tags: map[string]string{},
-		Protected: set.Protected,
+		Protected:         set.Protected,
+		FilteredConsumers: map[string]string{},
 	}
 	for _, tag := range set.Tags {
 		d.Tags[tag.Key] = tag.Value
 	}
 	for _, consumer := range s.Consumers(svc.cluster.MetadataTimeMs()) {
-		d.Consumers = append(d.Consumers, consumer.Name)
+		if consumer.Filter == "" {
+			d.Consumers = append(d.Consumers, consumer.Name)
+		} else {
+			d.FilteredConsumers[consumer.Name] = consumer.Filter
+		}
 	}
 	for _, sh := range svc.readable(s) {
 		d.Shards = append(d.Shards, mirror.Shard{

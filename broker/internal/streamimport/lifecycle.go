@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/core/filter"
 	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -96,6 +97,10 @@ type Finish struct {
 	Stream  stream.StreamID `json:"Stream"`
 	Records []uint64        `json:"Records"` // that each shard must have, in order
 	Groups  []string        `json:"Groups"`  // the consumer groups
+
+	// These are patterns by name.
+	GroupFilters    map[string]string `json:"GroupFilters,omitzero"`
+	ConsumerFilters map[string]string `json:"ConsumerFilters,omitzero"`
 }
 
 // Finish makes a stream ACTIVE if all its shards are complete. capped reports that a storage cap has
@@ -111,6 +116,11 @@ func (svc *Service) Finish(ctx context.Context, f Finish) (capped bool, err erro
 	}
 	if _, err := svc.target(ctx, f.Stream); err != nil { // an older leader does not have the call
 		return false, err
+	}
+	if len(f.GroupFilters)+len(f.ConsumerFilters) > 0 { // an older leader would ignore them
+		if err := svc.cluster.RequireVersion(ctx, metadata.VersionStrictAuth, "restoring a stream's filters"); err != nil {
+			return false, err
+		}
 	}
 	return cluster.AtLeader(ctx, svc.cluster, raftlog.MetadataGroup, callFinish, f)
 }
@@ -131,7 +141,12 @@ func (svc *Service) handleFinish(ctx context.Context, f Finish) (capped bool, er
 	var all errgroup.Group
 	all.SetLimit(concurrency)
 	for _, name := range f.Groups {
-		all.Go(func() error { return svc.deps.Coordinator.RestoreGroup(ctx, s, name) })
+		all.Go(func() error { return svc.deps.Coordinator.RestoreGroup(ctx, s, name, f.GroupFilters[name]) })
+	}
+	for name, pattern := range f.ConsumerFilters {
+		all.Go(func() error {
+			return svc.restoreFilter(ctx, metadata.Resource{Stream: s.Name, Consumer: name}, pattern)
+		})
 	}
 	if err := all.Wait(); err != nil {
 		return false, err
@@ -140,6 +155,14 @@ func (svc *Service) handleFinish(ctx context.Context, f Finish) (capped bool, er
 		capped = capped || p.FloorMs > s.CreatedMs
 	}
 	return capped, svc.deps.Control.FinishRestoreLocal(ctx, &metadata.FinishRestore{Stream: s.ID, Endings: endings})
+}
+
+func (svc *Service) restoreFilter(ctx context.Context, consumer metadata.Resource, pattern string) error {
+	pattern, err := filter.Canonical(pattern)
+	if err == nil {
+		_, err = svc.deps.Control.ProposeSetting(ctx, &metadata.SetConsumerFilter{Resource: consumer, Pattern: pattern})
+	}
+	return err
 }
 
 // endingsOf checks that every shard is complete, and returns how each ends. As in a reshard, parents

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"iter"
-	"strings"
 )
 
 // The functions in this file walk valid JSON in place. A parsed tree would take about 40 times the
@@ -15,7 +14,7 @@ func elements(value []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for {
 			var element []byte
-			if element, value = cutValue(value, "[],"); element == nil || !yield(element) {
+			if element, value = cutValue(value, '[', ']'); element == nil || !yield(element) {
 				return
 			}
 		}
@@ -27,19 +26,19 @@ func members(object []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(name, value []byte) bool) {
 		for {
 			var name, value []byte
-			if name, object = cutValue(object, "{},"); name == nil {
+			if name, object = cutValue(object, '{', '}'); name == nil {
 				return
 			}
-			if value, object = cutValue(object, ":"); !yield(name, value) {
+			if value, object = cutValue(object, ':', ':'); !yield(name, value) {
 				return
 			}
 		}
 	}
 }
 
-// cutValue skips white space and punctuation, and returns the next value, or nil at the end.
-func cutValue(text []byte, punctuation string) (value, rest []byte) {
-	for len(text) > 0 && (text[0] <= ' ' || strings.IndexByte(punctuation, text[0]) >= 0) {
+// cutValue skips white space, commas and two other marks, and returns the next value, or nil at the end.
+func cutValue(text []byte, mark, otherMark byte) (value, rest []byte) {
+	for len(text) > 0 && (text[0] <= ' ' || text[0] == ',' || text[0] == mark || text[0] == otherMark) {
 		text = text[1:]
 	}
 	if len(text) == 0 {
@@ -47,16 +46,16 @@ func cutValue(text []byte, punctuation string) (value, rest []byte) {
 	}
 	for i, depth := 0, 0; i < len(text); i++ {
 		switch c := text[i]; {
+		case c == '"':
+			for i = plainEnd(text, i+1); text[i] != '"'; {
+				i = plainEnd(text, i+2) // after an escape
+			}
 		case depth == 0 && (c <= ' ' || c == ',' || c == ':' || c == ']' || c == '}'):
 			return text[:i], text[i:]
 		case c == '[' || c == '{':
 			depth++
 		case c == ']' || c == '}':
 			depth--
-		case c == '"':
-			for i = plainEnd(text, i+1); text[i] != '"'; {
-				i = plainEnd(text, i+2) // after an escape
-			}
 		}
 	}
 	return text, nil

@@ -23,9 +23,13 @@ type Stream struct {
 	Monitored      []string            `json:"monitored,omitempty"` // shard-level metrics
 	Tags           map[string]string   `json:"tags,omitempty"`
 	Policy         string              `json:"policy,omitempty"`
-	Consumers      []string            `json:"consumers,omitempty"` // the names of the registered ones
+	Consumers      []string            `json:"consumers,omitempty"` // the names of the registered ones without a filter
 	KeyID          string              `json:"keyId,omitempty"`     // empty unless new records are encrypted
 	Protected      bool                `json:"protected,omitempty"`
+
+	// FilteredConsumers has the patterns of the other registered consumers, by name. They are not in
+	// Consumers, because an older target would register them without their filters.
+	FilteredConsumers map[string]string `json:"filteredConsumers,omitempty"`
 
 	Shards []Shard `json:"shards"` // by index
 }

@@ -65,6 +65,7 @@ func checkpointOf(c *runnelv1.RestoreCheckpoint) broker.RestoreCheckpoint {
 func (s *streamRestoreServer) FinishStreamRestore(ctx context.Context, req *runnelv1.FinishStreamRestoreRequest) (*runnelv1.FinishStreamRestoreResponse, error) {
 	capped, err := s.broker.StreamRestore().Finish(ctx, broker.RestoreFinish{
 		Stream: stream.StreamID(req.GetStreamId()), Records: req.GetRecords(), Groups: req.GetConsumerGroups(),
+		GroupFilters: req.GetGroupFilters(), ConsumerFilters: req.GetConsumerFilters(),
 	})
-	return &runnelv1.FinishStreamRestoreResponse{Capped: capped}, wire.Status(err)
+	return &runnelv1.FinishStreamRestoreResponse{Capped: capped, Filtered: true}, wire.Status(err)
 }

@@ -50,7 +50,11 @@ type HeartbeatRequest struct {
 	Sequence uint64 `protobuf:"varint,10,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	// How long the member may keep a revoked shard while it sends heartbeats. The session timeout is
 	// the minimum and the default.
-	ReleaseMs     uint32 `protobuf:"varint,11,opt,name=release_ms,json=releaseMs,proto3" json:"release_ms,omitempty"`
+	ReleaseMs uint32 `protobuf:"varint,11,opt,name=release_ms,json=releaseMs,proto3" json:"release_ms,omitempty"`
+	// The pattern with which the member subscribes; see docs/filters.md. The heartbeat that creates the
+	// group stores it, and one with another filter, or none, fails with ERROR_CODE_INVALID_ARGUMENT. An
+	// older server ignores it: check HeartbeatResponse.filtered.
+	Filter        string `protobuf:"bytes,12,opt,name=filter,proto3" json:"filter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -162,6 +166,13 @@ func (x *HeartbeatRequest) GetReleaseMs() uint32 {
 	return 0
 }
 
+func (x *HeartbeatRequest) GetFilter() string {
+	if x != nil {
+		return x.Filter
+	}
+	return ""
+}
+
 // HeldLease identifies a lease.
 type HeldLease struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -226,7 +237,9 @@ type HeartbeatResponse struct {
 	Generation uint64 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	StreamId   uint64 `protobuf:"varint,4,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
 	// How long the coordinator lets the member keep a revoked shard. 0 means the session timeout.
-	ReleaseMs     uint32 `protobuf:"varint,5,opt,name=release_ms,json=releaseMs,proto3" json:"release_ms,omitempty"`
+	ReleaseMs uint32 `protobuf:"varint,5,opt,name=release_ms,json=releaseMs,proto3" json:"release_ms,omitempty"`
+	// Confirms that the group has the filter of the request.
+	Filtered      bool `protobuf:"varint,6,opt,name=filtered,proto3" json:"filtered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -294,6 +307,13 @@ func (x *HeartbeatResponse) GetReleaseMs() uint32 {
 		return x.ReleaseMs
 	}
 	return 0
+}
+
+func (x *HeartbeatResponse) GetFiltered() bool {
+	if x != nil {
+		return x.Filtered
+	}
+	return false
 }
 
 // Lease is the right to checkpoint a shard. It lasts until it is released, it expires or the group
@@ -699,11 +719,13 @@ func (x *ListGroupsResponse) GetMore() bool {
 }
 
 type GroupSummary struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Members       uint32                 `protobuf:"varint,2,opt,name=members,proto3" json:"members,omitempty"`
-	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
-	CreatedMs     int64                  `protobuf:"varint,4,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Name       string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Members    uint32                 `protobuf:"varint,2,opt,name=members,proto3" json:"members,omitempty"`
+	Generation uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	CreatedMs  int64                  `protobuf:"varint,4,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
+	// The pattern that all members must have; empty for none.
+	Filter        string `protobuf:"bytes,5,opt,name=filter,proto3" json:"filter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -764,6 +786,13 @@ func (x *GroupSummary) GetCreatedMs() int64 {
 		return x.CreatedMs
 	}
 	return 0
+}
+
+func (x *GroupSummary) GetFilter() string {
+	if x != nil {
+		return x.Filter
+	}
+	return ""
 }
 
 type DescribeGroupRequest struct {
@@ -1274,7 +1303,7 @@ var File_runnel_v1_group_proto protoreflect.FileDescriptor
 
 const file_runnel_v1_group_proto_rawDesc = "" +
 	"\n" +
-	"\x15runnel/v1/group.proto\x12\trunnel.v1\x1a\x15runnel/v1/error.proto\x1a\x16runnel/v1/record.proto\"\xcc\x02\n" +
+	"\x15runnel/v1/group.proto\x12\trunnel.v1\x1a\x15runnel/v1/error.proto\x1a\x16runnel/v1/record.proto\"\xe4\x02\n" +
 	"\x10HeartbeatRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
@@ -1289,10 +1318,11 @@ const file_runnel_v1_group_proto_rawDesc = "" +
 	"\bsequence\x18\n" +
 	" \x01(\x04R\bsequence\x12\x1d\n" +
 	"\n" +
-	"release_ms\x18\v \x01(\rR\treleaseMs\"7\n" +
+	"release_ms\x18\v \x01(\rR\treleaseMs\x12\x16\n" +
+	"\x06filter\x18\f \x01(\tR\x06filter\"7\n" +
 	"\tHeldLease\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xb2\x01\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xce\x01\n" +
 	"\x11HeartbeatResponse\x12(\n" +
 	"\x06leases\x18\x01 \x03(\v2\x10.runnel.v1.LeaseR\x06leases\x12\x17\n" +
 	"\anext_ms\x18\x02 \x01(\rR\x06nextMs\x12\x1e\n" +
@@ -1301,7 +1331,8 @@ const file_runnel_v1_group_proto_rawDesc = "" +
 	"generation\x12\x1b\n" +
 	"\tstream_id\x18\x04 \x01(\x04R\bstreamId\x12\x1d\n" +
 	"\n" +
-	"release_ms\x18\x05 \x01(\rR\treleaseMs\"\xad\x01\n" +
+	"release_ms\x18\x05 \x01(\rR\treleaseMs\x12\x1a\n" +
+	"\bfiltered\x18\x06 \x01(\bR\bfiltered\"\xad\x01\n" +
 	"\x05Lease\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12#\n" +
@@ -1328,7 +1359,7 @@ const file_runnel_v1_group_proto_rawDesc = "" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\"Y\n" +
 	"\x12ListGroupsResponse\x12/\n" +
 	"\x06groups\x18\x01 \x03(\v2\x17.runnel.v1.GroupSummaryR\x06groups\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"{\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\x93\x01\n" +
 	"\fGroupSummary\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\amembers\x18\x02 \x01(\rR\amembers\x12\x1e\n" +
@@ -1336,7 +1367,8 @@ const file_runnel_v1_group_proto_rawDesc = "" +
 	"generation\x18\x03 \x01(\x04R\n" +
 	"generation\x12\x1d\n" +
 	"\n" +
-	"created_ms\x18\x04 \x01(\x03R\tcreatedMs\"D\n" +
+	"created_ms\x18\x04 \x01(\x03R\tcreatedMs\x12\x16\n" +
+	"\x06filter\x18\x05 \x01(\tR\x06filter\"D\n" +
 	"\x14DescribeGroupRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"\xa2\x01\n" +

@@ -1348,7 +1348,10 @@ type SubscribeStart struct {
 	// Lets the server send blocks compressed, as they are stored. Credit counts their expanded size.
 	AcceptCompressed bool `protobuf:"varint,9,opt,name=accept_compressed,json=acceptCompressed,proto3" json:"accept_compressed,omitempty"`
 	// Extends accept_compressed, which covers codecs 1 and 2, to codec 3.
-	AcceptVector  bool `protobuf:"varint,10,opt,name=accept_vector,json=acceptVector,proto3" json:"accept_vector,omitempty"`
+	AcceptVector bool `protobuf:"varint,10,opt,name=accept_vector,json=acceptVector,proto3" json:"accept_vector,omitempty"`
+	// A pattern of at most 4,096 bytes; see docs/filters.md. The server then sends only the records that
+	// match, and advances next past the others. An older server ignores it: check SubscribeStarted.filtered.
+	Filter        string `protobuf:"bytes,11,opt,name=filter,proto3" json:"filter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1451,6 +1454,13 @@ func (x *SubscribeStart) GetAcceptVector() bool {
 		return x.AcceptVector
 	}
 	return false
+}
+
+func (x *SubscribeStart) GetFilter() string {
+	if x != nil {
+		return x.Filter
+	}
+	return ""
 }
 
 // SubscribeConsumer identifies a registered enhanced fan-out consumer, which has one subscription
@@ -1713,8 +1723,10 @@ type SubscribeStarted struct {
 	CreatedSec int64                  `protobuf:"varint,1,opt,name=created_sec,json=createdSec,proto3" json:"created_sec,omitempty"`
 	Shard      uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	// The starting position. Resume here if the call fails before the first block.
-	Next          uint64 `protobuf:"varint,3,opt,name=next,proto3" json:"next,omitempty"`
-	StreamId      uint64 `protobuf:"varint,4,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
+	Next     uint64 `protobuf:"varint,3,opt,name=next,proto3" json:"next,omitempty"`
+	StreamId uint64 `protobuf:"varint,4,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
+	// Confirms that the server applies the filter of SubscribeStart.
+	Filtered      bool `protobuf:"varint,5,opt,name=filtered,proto3" json:"filtered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1775,6 +1787,13 @@ func (x *SubscribeStarted) GetStreamId() uint64 {
 		return x.StreamId
 	}
 	return 0
+}
+
+func (x *SubscribeStarted) GetFiltered() bool {
+	if x != nil {
+		return x.Filtered
+	}
+	return false
 }
 
 // SubscribeExpired reports that the records with from <= position < next expired before they were sent.
@@ -1842,7 +1861,7 @@ func (x *SubscribeExpired) GetCertain() bool {
 
 type SubscribeBlocks struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty in a keepalive message, which is sent while the shard is idle.
+	// Empty in a keepalive message, which is sent while the shard is idle or a filter skips all records.
 	Blocks []*Block `protobuf:"bytes,1,rep,name=blocks,proto3" json:"blocks,omitempty"`
 	// The position at which to resume after these blocks.
 	Next         uint64 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`
@@ -1852,9 +1871,13 @@ type SubscribeBlocks struct {
 	StaleMs int64 `protobuf:"varint,4,opt,name=stale_ms,json=staleMs,proto3" json:"stale_ms,omitempty"`
 	// True if the blocks came through another node. The subscription keeps working, but it is cheaper
 	// to resubscribe at next on the leader, which ClusterService.GetTopology returns.
-	Forwarded     bool `protobuf:"varint,5,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Forwarded bool `protobuf:"varint,5,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
+	// How many records filters have skipped since the subscription started, and how many of those
+	// because their data is not JSON.
+	Skipped        uint64 `protobuf:"varint,6,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	SkippedNotJson uint64 `protobuf:"varint,7,opt,name=skipped_not_json,json=skippedNotJson,proto3" json:"skipped_not_json,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SubscribeBlocks) Reset() {
@@ -1920,6 +1943,20 @@ func (x *SubscribeBlocks) GetForwarded() bool {
 		return x.Forwarded
 	}
 	return false
+}
+
+func (x *SubscribeBlocks) GetSkipped() uint64 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
+}
+
+func (x *SubscribeBlocks) GetSkippedNotJson() uint64 {
+	if x != nil {
+		return x.SkippedNotJson
+	}
+	return 0
 }
 
 type SubscribeStarved struct {
@@ -2111,7 +2148,7 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\x10SubscribeRequest\x121\n" +
 	"\x05start\x18\x01 \x01(\v2\x19.runnel.v1.SubscribeStartH\x00R\x05start\x121\n" +
 	"\x05grant\x18\x02 \x01(\v2\x19.runnel.v1.SubscribeGrantH\x00R\x05grantB\t\n" +
-	"\arequest\"\xed\x02\n" +
+	"\arequest\"\x85\x03\n" +
 	"\x0eSubscribeStart\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12#\n" +
@@ -2124,7 +2161,8 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\x0ereport_expired\x18\b \x01(\bR\rreportExpired\x12+\n" +
 	"\x11accept_compressed\x18\t \x01(\bR\x10acceptCompressed\x12#\n" +
 	"\raccept_vector\x18\n" +
-	" \x01(\bR\facceptVector\"w\n" +
+	" \x01(\bR\facceptVector\x12\x16\n" +
+	"\x06filter\x18\v \x01(\tR\x06filter\"w\n" +
 	"\x11SubscribeConsumer\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06holder\x18\x02 \x01(\tR\x06holder\x12\x18\n" +
@@ -2139,23 +2177,26 @@ const file_runnel_v1_record_proto_rawDesc = "" +
 	"\x03end\x18\x04 \x01(\v2\x17.runnel.v1.SubscribeEndH\x00R\x03end\x127\n" +
 	"\aexpired\x18\x05 \x01(\v2\x1b.runnel.v1.SubscribeExpiredH\x00R\aexpiredB\n" +
 	"\n" +
-	"\bresponse\"z\n" +
+	"\bresponse\"\x96\x01\n" +
 	"\x10SubscribeStarted\x12\x1f\n" +
 	"\vcreated_sec\x18\x01 \x01(\x03R\n" +
 	"createdSec\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x12\n" +
 	"\x04next\x18\x03 \x01(\x04R\x04next\x12\x1b\n" +
-	"\tstream_id\x18\x04 \x01(\x04R\bstreamId\"T\n" +
+	"\tstream_id\x18\x04 \x01(\x04R\bstreamId\x12\x1a\n" +
+	"\bfiltered\x18\x05 \x01(\bR\bfiltered\"T\n" +
 	"\x10SubscribeExpired\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x18\n" +
-	"\acertain\x18\x03 \x01(\bR\acertain\"\xad\x01\n" +
+	"\acertain\x18\x03 \x01(\bR\acertain\"\xf1\x01\n" +
 	"\x0fSubscribeBlocks\x12(\n" +
 	"\x06blocks\x18\x01 \x03(\v2\x10.runnel.v1.BlockR\x06blocks\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12#\n" +
 	"\rmillis_behind\x18\x03 \x01(\x03R\fmillisBehind\x12\x19\n" +
 	"\bstale_ms\x18\x04 \x01(\x03R\astaleMs\x12\x1c\n" +
-	"\tforwarded\x18\x05 \x01(\bR\tforwarded\"*\n" +
+	"\tforwarded\x18\x05 \x01(\bR\tforwarded\x12\x18\n" +
+	"\askipped\x18\x06 \x01(\x04R\askipped\x12(\n" +
+	"\x10skipped_not_json\x18\a \x01(\x04R\x0eskippedNotJson\"*\n" +
 	"\x10SubscribeStarved\x12\x16\n" +
 	"\x06needed\x18\x01 \x01(\x04R\x06needed\"A\n" +
 	"\fSubscribeEnd\x121\n" +

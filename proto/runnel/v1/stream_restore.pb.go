@@ -433,8 +433,12 @@ type FinishStreamRestoreRequest struct {
 	// The number of records of each shard, in the order of the definition.
 	Records        []uint64 `protobuf:"varint,2,rep,packed,name=records,proto3" json:"records,omitempty"`
 	ConsumerGroups []string `protobuf:"bytes,3,rep,name=consumer_groups,json=consumerGroups,proto3" json:"consumer_groups,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The patterns of the consumer groups and registered consumers that have a filter, by name. They need
+	// format version 7.
+	GroupFilters    map[string]string `protobuf:"bytes,4,rep,name=group_filters,json=groupFilters,proto3" json:"group_filters,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	ConsumerFilters map[string]string `protobuf:"bytes,5,rep,name=consumer_filters,json=consumerFilters,proto3" json:"consumer_filters,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *FinishStreamRestoreRequest) Reset() {
@@ -488,11 +492,27 @@ func (x *FinishStreamRestoreRequest) GetConsumerGroups() []string {
 	return nil
 }
 
+func (x *FinishStreamRestoreRequest) GetGroupFilters() map[string]string {
+	if x != nil {
+		return x.GroupFilters
+	}
+	return nil
+}
+
+func (x *FinishStreamRestoreRequest) GetConsumerFilters() map[string]string {
+	if x != nil {
+		return x.ConsumerFilters
+	}
+	return nil
+}
+
 // FinishStreamRestoreResponse confirms that the stream is ACTIVE.
 type FinishStreamRestoreResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A storage cap has already expired some of the restored records.
-	Capped        bool `protobuf:"varint,1,opt,name=capped,proto3" json:"capped,omitempty"`
+	Capped bool `protobuf:"varint,1,opt,name=capped,proto3" json:"capped,omitempty"`
+	// Confirms that the server has restored the filters of the request, which an older one ignores.
+	Filtered      bool `protobuf:"varint,2,opt,name=filtered,proto3" json:"filtered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -530,6 +550,13 @@ func (*FinishStreamRestoreResponse) Descriptor() ([]byte, []int) {
 func (x *FinishStreamRestoreResponse) GetCapped() bool {
 	if x != nil {
 		return x.Capped
+	}
+	return false
+}
+
+func (x *FinishStreamRestoreResponse) GetFiltered() bool {
+	if x != nil {
+		return x.Filtered
 	}
 	return false
 }
@@ -573,13 +600,22 @@ const file_runnel_v1_stream_restore_proto_rawDesc = "" +
 	"\x04note\x18\x04 \x01(\fR\x04note\x12\x1f\n" +
 	"\vcopied_next\x18\x05 \x01(\x04R\n" +
 	"copiedNext\"\x1c\n" +
-	"\x1aWriteStreamRestoreResponse\"|\n" +
+	"\x1aWriteStreamRestoreResponse\"\xc6\x03\n" +
 	"\x1aFinishStreamRestoreRequest\x12\x1b\n" +
 	"\tstream_id\x18\x01 \x01(\x04R\bstreamId\x12\x18\n" +
 	"\arecords\x18\x02 \x03(\x04R\arecords\x12'\n" +
-	"\x0fconsumer_groups\x18\x03 \x03(\tR\x0econsumerGroups\"5\n" +
+	"\x0fconsumer_groups\x18\x03 \x03(\tR\x0econsumerGroups\x12\\\n" +
+	"\rgroup_filters\x18\x04 \x03(\v27.runnel.v1.FinishStreamRestoreRequest.GroupFiltersEntryR\fgroupFilters\x12e\n" +
+	"\x10consumer_filters\x18\x05 \x03(\v2:.runnel.v1.FinishStreamRestoreRequest.ConsumerFiltersEntryR\x0fconsumerFilters\x1a?\n" +
+	"\x11GroupFiltersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aB\n" +
+	"\x14ConsumerFiltersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"Q\n" +
 	"\x1bFinishStreamRestoreResponse\x12\x16\n" +
-	"\x06capped\x18\x01 \x01(\bR\x06capped2\xc2\x02\n" +
+	"\x06capped\x18\x01 \x01(\bR\x06capped\x12\x1a\n" +
+	"\bfiltered\x18\x02 \x01(\bR\bfiltered2\xc2\x02\n" +
 	"\x14StreamRestoreService\x12a\n" +
 	"\x12BeginStreamRestore\x12$.runnel.v1.BeginStreamRestoreRequest\x1a%.runnel.v1.BeginStreamRestoreResponse\x12a\n" +
 	"\x12WriteStreamRestore\x12$.runnel.v1.WriteStreamRestoreRequest\x1a%.runnel.v1.WriteStreamRestoreResponse\x12d\n" +
@@ -599,7 +635,7 @@ func file_runnel_v1_stream_restore_proto_rawDescGZIP() []byte {
 	return file_runnel_v1_stream_restore_proto_rawDescData
 }
 
-var file_runnel_v1_stream_restore_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_runnel_v1_stream_restore_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_runnel_v1_stream_restore_proto_goTypes = []any{
 	(*BeginStreamRestoreRequest)(nil),   // 0: runnel.v1.BeginStreamRestoreRequest
 	(*BeginStreamRestoreResponse)(nil),  // 1: runnel.v1.BeginStreamRestoreResponse
@@ -610,22 +646,26 @@ var file_runnel_v1_stream_restore_proto_goTypes = []any{
 	(*FinishStreamRestoreRequest)(nil),  // 6: runnel.v1.FinishStreamRestoreRequest
 	(*FinishStreamRestoreResponse)(nil), // 7: runnel.v1.FinishStreamRestoreResponse
 	nil,                                 // 8: runnel.v1.WriteStreamRestoreRequest.DataKeysEntry
+	nil,                                 // 9: runnel.v1.FinishStreamRestoreRequest.GroupFiltersEntry
+	nil,                                 // 10: runnel.v1.FinishStreamRestoreRequest.ConsumerFiltersEntry
 }
 var file_runnel_v1_stream_restore_proto_depIdxs = []int32{
-	8, // 0: runnel.v1.WriteStreamRestoreRequest.data_keys:type_name -> runnel.v1.WriteStreamRestoreRequest.DataKeysEntry
-	3, // 1: runnel.v1.WriteStreamRestoreRequest.parts:type_name -> runnel.v1.RestorePart
-	4, // 2: runnel.v1.RestorePart.checkpoints:type_name -> runnel.v1.RestoreCheckpoint
-	0, // 3: runnel.v1.StreamRestoreService.BeginStreamRestore:input_type -> runnel.v1.BeginStreamRestoreRequest
-	2, // 4: runnel.v1.StreamRestoreService.WriteStreamRestore:input_type -> runnel.v1.WriteStreamRestoreRequest
-	6, // 5: runnel.v1.StreamRestoreService.FinishStreamRestore:input_type -> runnel.v1.FinishStreamRestoreRequest
-	1, // 6: runnel.v1.StreamRestoreService.BeginStreamRestore:output_type -> runnel.v1.BeginStreamRestoreResponse
-	5, // 7: runnel.v1.StreamRestoreService.WriteStreamRestore:output_type -> runnel.v1.WriteStreamRestoreResponse
-	7, // 8: runnel.v1.StreamRestoreService.FinishStreamRestore:output_type -> runnel.v1.FinishStreamRestoreResponse
-	6, // [6:9] is the sub-list for method output_type
-	3, // [3:6] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	8,  // 0: runnel.v1.WriteStreamRestoreRequest.data_keys:type_name -> runnel.v1.WriteStreamRestoreRequest.DataKeysEntry
+	3,  // 1: runnel.v1.WriteStreamRestoreRequest.parts:type_name -> runnel.v1.RestorePart
+	4,  // 2: runnel.v1.RestorePart.checkpoints:type_name -> runnel.v1.RestoreCheckpoint
+	9,  // 3: runnel.v1.FinishStreamRestoreRequest.group_filters:type_name -> runnel.v1.FinishStreamRestoreRequest.GroupFiltersEntry
+	10, // 4: runnel.v1.FinishStreamRestoreRequest.consumer_filters:type_name -> runnel.v1.FinishStreamRestoreRequest.ConsumerFiltersEntry
+	0,  // 5: runnel.v1.StreamRestoreService.BeginStreamRestore:input_type -> runnel.v1.BeginStreamRestoreRequest
+	2,  // 6: runnel.v1.StreamRestoreService.WriteStreamRestore:input_type -> runnel.v1.WriteStreamRestoreRequest
+	6,  // 7: runnel.v1.StreamRestoreService.FinishStreamRestore:input_type -> runnel.v1.FinishStreamRestoreRequest
+	1,  // 8: runnel.v1.StreamRestoreService.BeginStreamRestore:output_type -> runnel.v1.BeginStreamRestoreResponse
+	5,  // 9: runnel.v1.StreamRestoreService.WriteStreamRestore:output_type -> runnel.v1.WriteStreamRestoreResponse
+	7,  // 10: runnel.v1.StreamRestoreService.FinishStreamRestore:output_type -> runnel.v1.FinishStreamRestoreResponse
+	8,  // [8:11] is the sub-list for method output_type
+	5,  // [5:8] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_runnel_v1_stream_restore_proto_init() }
@@ -639,7 +679,7 @@ func file_runnel_v1_stream_restore_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_stream_restore_proto_rawDesc), len(file_runnel_v1_stream_restore_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

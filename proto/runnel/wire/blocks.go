@@ -21,6 +21,7 @@ const (
 	pushMessage, pushBlocks             = 2, 1
 	pushNext, pushBehind, pushStale     = 2, 3, 4
 	pushForwarded                       = 5
+	pushSkipped, pushNotJSON            = 6, 7
 
 	// blockFraming is the most that a block takes beside its bytes.
 	blockFraming = 2*(1+maxVarint) + 2*(1+maxVarint)
@@ -158,6 +159,7 @@ type Push struct {
 	Next                  stream.Position
 	MillisBehind, StaleMs int64
 	Forwarded             bool
+	Skipped, NotJSON      uint64
 	Sent                  func()
 }
 
@@ -169,7 +171,7 @@ func (p *Push) blocksSize() (size int) {
 }
 
 // pushRestBytes is the most that appendRest appends.
-const pushRestBytes = 3*(1+maxVarint) + 2
+const pushRestBytes = 5*(1+maxVarint) + 2
 
 // appendRest appends the fields other than the blocks.
 func (p *Push) appendRest(rest []byte) []byte {
@@ -179,7 +181,7 @@ func (p *Push) appendRest(rest []byte) []byte {
 	if p.Forwarded {
 		rest = appendVarintField(rest, pushForwarded, 1)
 	}
-	return rest
+	return appendVarintField(appendVarintField(rest, pushSkipped, p.Skipped), pushNotJSON, p.NotJSON)
 }
 
 func (p *Push) encode() mem.BufferSlice {

@@ -22,6 +22,7 @@ func pushOf(sizes ...int) *runnelv1.SubscribeBlocks {
 // asPush is m on its way out.
 func asPush(m *runnelv1.SubscribeBlocks, sent func()) *Push {
 	p := &Push{Next: stream.Position(m.GetNext()), MillisBehind: m.GetMillisBehind(), StaleMs: m.GetStaleMs(), Forwarded: m.GetForwarded(), Sent: sent}
+	p.Skipped, p.NotJSON = m.GetSkipped(), m.GetSkippedNotJson()
 	for _, b := range m.GetBlocks() {
 		p.Blocks = append(p.Blocks, Block{b.GetEncoded(), stream.Position(b.GetFirst()), stream.Position(b.GetLast())})
 	}
@@ -35,6 +36,7 @@ func TestPush(t *testing.T) {
 		{},
 		{Next: 5, StaleMs: 6},
 		{Next: 5, Forwarded: true},
+		{Next: 5, Skipped: 1 << 63, SkippedNotJson: 7},
 		pushOf(), pushOf(0), pushOf(1, 2), pushOf(leastPooled, 1), pushOf(make([]int, 3000)...), pushOf(copyBelow-1, copyBelow, copyBelow+1, 10), pushOf(3*copyBelow, 1),
 		pushOf(slices.Repeat([]int{1021}, 200)...), pushOf(slices.Repeat([]int{chunkBytes/2 + 7, 900, copyBelow}, 5)...),
 	} {

@@ -223,6 +223,10 @@ func (e Event) Decode(p *Push) (*runnelv1.ShardEvent, error) {
 			p.StaleMs = int64(f.v)
 		case f.is(pushForwarded, protowire.VarintType):
 			p.Forwarded = f.v != 0
+		case f.is(pushSkipped, protowire.VarintType):
+			p.Skipped = f.v
+		case f.is(pushNotJSON, protowire.VarintType):
+			p.NotJSON = f.v
 		}
 		return nil
 	})
@@ -232,6 +236,7 @@ func (e Event) Decode(p *Push) (*runnelv1.ShardEvent, error) {
 func (p *Push) Set(m *runnelv1.SubscribeBlocks) {
 	*p = Push{
 		Blocks: p.Blocks[:0], Next: stream.Position(m.GetNext()), MillisBehind: m.GetMillisBehind(), StaleMs: m.GetStaleMs(), Forwarded: m.GetForwarded(),
+		Skipped: m.GetSkipped(), NotJSON: m.GetSkippedNotJson(),
 	}
 	for _, b := range m.GetBlocks() {
 		p.Blocks = append(p.Blocks, Block{b.GetEncoded(), stream.Position(b.GetFirst()), stream.Position(b.GetLast())})

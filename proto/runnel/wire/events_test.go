@@ -19,7 +19,7 @@ func pushEvent(id uint64, m *runnelv1.SubscribeBlocks) *runnelv1.ShardEvent {
 func someEvents() *runnelv1.SubscribeShardsResponse {
 	return &runnelv1.SubscribeShardsResponse{Events: []*runnelv1.ShardEvent{
 		pushEvent(0, &runnelv1.SubscribeBlocks{}),
-		pushEvent(1<<63, &runnelv1.SubscribeBlocks{Next: 5, StaleMs: 6, Forwarded: true}),
+		pushEvent(1<<63, &runnelv1.SubscribeBlocks{Next: 5, StaleMs: 6, Forwarded: true, Skipped: 8, SkippedNotJson: 7}),
 		{Id: 3, Event: &runnelv1.ShardEvent_Error{Error: &runnelv1.Error{Message: "failed"}}},
 		pushEvent(4, pushOf(1, 2)),
 	}}
@@ -47,6 +47,7 @@ func readEvents(data mem.BufferSlice, pooled bool) (*runnelv1.SubscribeShardsRes
 		}
 		if event == nil {
 			m := &runnelv1.SubscribeBlocks{Next: uint64(p.Next), MillisBehind: p.MillisBehind, StaleMs: p.StaleMs, Forwarded: p.Forwarded}
+			m.Skipped, m.SkippedNotJson = p.Skipped, p.NotJSON
 			for _, b := range p.Blocks {
 				m.Blocks = append(m.Blocks, &runnelv1.Block{Encoded: b.Encoded, First: uint64(b.First), Last: uint64(b.Last)})
 			}

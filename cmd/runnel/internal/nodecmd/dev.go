@@ -171,7 +171,7 @@ func startNode(ctx context.Context, std process, cfg *config.Node, nc node.Confi
 	nc.DisabledServices, nc.LimitSubscriptions = cfg.DisabledServices, cfg.LimitSubscriptions
 	b := &nc.Broker
 	b.Account, b.Region, b.Quotas, b.LifecycleDelay = cfg.Account, cfg.Region, cfg.Quotas, cfg.LifecycleDelay
-	b.UnlimitedConsumers = cfg.Unlimited
+	b.UnlimitedConsumers, b.FilterRate = cfg.Unlimited, cfg.FilterRateMiB<<20
 	b.ShardLimit, b.TrimAfterClockJump, b.StoreRetries = cfg.ShardLimit, cfg.TrimAfterClockJump, !cfg.DedupRetries
 	b.Packing = coalesce.PackingFrom(cfg.PackFrom)
 	b.ScrubPeriod, b.ScrubTierRate, b.VerifyTierRate = cfg.ScrubPeriod, cfg.ScrubTierRate, cfg.VerifyTierRate
