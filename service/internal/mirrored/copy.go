@@ -17,9 +17,10 @@ type Copy struct {
 	From   stream.Realm        // of the original
 	Owner  principal.Principal // who created the mirror
 
-	Ends   map[uint32]stream.Position // by shard, the position after the last copied record
-	Closed map[uint32]bool            // the shards that have been copied whole
-	Groups map[string]bool            // the names of its consumer groups
+	Ends    map[uint32]stream.Position // by shard, the position after the last copied record
+	Closed  map[uint32]bool            // the shards that have been copied whole
+	Groups  map[string]bool            // the names of its consumer groups
+	Filters map[string]string          // the patterns of those groups
 }
 
 // FitNote adapts the note of a checkpoint to a shard whose copied records precede end.
@@ -28,6 +29,11 @@ type FitNote func(note []byte, end stream.Position) []byte
 // SetCheckpoints gives a consumer group the source's checkpoints, as far as the copied records reach.
 // Without checkpoints, it deletes the group. fitNote is nil if the notes are an application's.
 func (c *Copy) SetCheckpoints(ctx context.Context, group string, source []mirror.Checkpoint, fitNote FitNote) error {
+	return c.SetGroup(ctx, group, "", source, fitNote)
+}
+
+// SetGroup is SetCheckpoints for a group that may have a filter.
+func (c *Copy) SetGroup(ctx context.Context, group, pattern string, source []mirror.Checkpoint, fitNote FitNote) error {
 	if len(source) == 0 {
 		if !c.Groups[group] {
 			return nil
@@ -51,10 +57,10 @@ func (c *Copy) SetCheckpoints(ctx context.Context, group string, source []mirror
 			changed = append(changed, p)
 		}
 	}
-	if len(changed) == 0 && c.Groups[group] {
+	if len(changed) == 0 && c.Groups[group] && c.Filters[group] == pattern {
 		return nil
 	}
-	return c.Broker.GroupCopier().Write(ctx, c.Name, c.ID, group, changed)
+	return c.Broker.GroupCopier().WriteFiltered(ctx, c.Name, c.ID, group, pattern, changed)
 }
 
 // fit limits a checkpoint to the copied records. It returns false if the stored one must stay.

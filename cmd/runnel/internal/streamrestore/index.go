@@ -6,7 +6,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"regexp"
+	"math"
 	"slices"
 
 	"github.com/runnel-io/runnel/backup"
@@ -14,6 +14,7 @@ import (
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/broker/tailcache"
+	"github.com/runnel-io/runnel/internal/core/servicegroup"
 	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/storage"
@@ -44,9 +45,6 @@ type checkpoint struct {
 	shardlog.Checkpoint
 }
 
-// serviceGroup matches the names of stream.DeliveryGroup and of triggers' groups.
-var serviceGroup = regexp.MustCompile(`^(delivery\..+\.\d+|lambda\.[0-9a-f-]{36})$`)
-
 // indexer collects what the data groups' states say about a stream.
 type indexer struct {
 	*Source
@@ -56,6 +54,7 @@ type indexer struct {
 
 func (src *Source) index(ctx context.Context, meta *metadata.Machine) error {
 	x := &indexer{Source: src, byIndex: make(map[uint32]*shard)}
+	x.groupFilters = map[string]string{}
 	for _, sh := range src.Stream.Shards() {
 		if sh.Phase == metadata.Planned {
 			return damaged("stream %s was being resharded", src.Stream.Name)
@@ -110,6 +109,20 @@ type runRow struct {
 	value []byte
 }
 
+// addGroups notes the consumer groups that a data group coordinates.
+func (x *indexer) addGroups(m *shardlog.Machine) error {
+	groups, err := m.ConsumerGroups(shardlog.ConsumerGroup{Stream: x.Stream.ID}, math.MaxInt)
+	if err != nil {
+		return damaged("%w", err)
+	}
+	for _, g := range groups {
+		if x.groups = append(x.groups, g.Name); g.Filter != "" {
+			x.groupFilters[g.Name] = g.Filter
+		}
+	}
+	return nil
+}
+
 func (x *indexer) readGroup(ctx context.Context, g backup.Group) error {
 	var runs []runRow
 	var needed []storage.Span
@@ -127,8 +140,8 @@ func (x *indexer) readGroup(ctx context.Context, g backup.Group) error {
 		if _, id, _, err := key.ParseCheckpoint(k); err == nil {
 			return id.Stream == x.Stream.ID
 		}
-		if _, id, name, err := key.ParseConsumerGroup(k); err == nil && id == x.Stream.ID {
-			x.groups = append(x.groups, name)
+		if _, id, _, err := key.ParseConsumerGroup(k); err == nil {
+			return id == x.Stream.ID
 		}
 		return slices.ContainsFunc(needed, func(s storage.Span) bool { return s.Has(k) })
 	}
@@ -138,6 +151,9 @@ func (x *indexer) readGroup(ctx context.Context, g backup.Group) error {
 			return damaged("%w", err)
 		}
 		x.timeMs = max(x.timeMs, m.GroupTimeMs())
+		if err := x.addGroups(m); err != nil {
+			return err
+		}
 		extents, err := localExtents(g, m, runs)
 		if err != nil {
 			return err
@@ -167,7 +183,7 @@ func (x *indexer) addCheckpoints(group uint32, m *shardlog.Machine) error {
 		if c.Finished {
 			c.Next = stream.MaxPosition
 		}
-		if serviceGroup.MatchString(of.Name) {
+		if servicegroup.Is(of.Name) {
 			c.Note = nil // it describes unfinished work by the original's positions
 		}
 		// A group that the shard has left keeps an outdated copy.

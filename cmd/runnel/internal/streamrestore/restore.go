@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/core/servicegroup"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
@@ -58,7 +59,7 @@ func (src *Source) plan(name string) (definition []byte, res Result) {
 	res = Result{OpenShards: open, ClosedShards: len(c.Shards) - open, Consumers: len(c.Consumers), OmittedPolicies: omitted}
 	for _, group := range src.groups {
 		// Delivery streams and triggers read a stream by its name.
-		if name == src.Stream.Name || !serviceGroup.MatchString(group) {
+		if name == src.Stream.Name || !servicegroup.Is(group) {
 			res.Groups = append(res.Groups, group)
 		}
 	}
@@ -96,12 +97,17 @@ func (src *Source) Restore(ctx context.Context, cluster runnelv1.StreamRestoreSe
 	if err := src.walk(ctx, cursors, &sender{settings: src.Stream.Settings(), write: write, progress: o.Progress, result: &res}); err != nil {
 		return res, err
 	}
-	finish := &runnelv1.FinishStreamRestoreRequest{StreamId: begun.GetStreamId(), ConsumerGroups: res.Groups}
+	finish := &runnelv1.FinishStreamRestoreRequest{
+		StreamId: begun.GetStreamId(), ConsumerGroups: res.Groups, GroupFilters: src.groupFilters, ConsumerFilters: src.consumerFilters(),
+	}
 	for _, c := range cursors {
 		finish.Records = append(finish.Records, c.records)
 	}
 	finished, err := persist(ctx, cluster.FinishStreamRestore, finish)
 	res.Capped = finished.GetCapped()
+	if err == nil && len(finish.GroupFilters)+len(finish.ConsumerFilters) > 0 && !finished.GetFiltered() {
+		err = fmt.Errorf("stream %s was restored without its filters, because the node does not support them; upgrade the cluster, then use `runnel filter set`", o.Name)
+	}
 	return res, err
 }
 

@@ -91,6 +91,8 @@ func (w *world) buildHistory(name string) {
 	_, err := b.RegisterConsumer(ctx, name, "reader", nil)
 	w.must(err)
 	w.must(b.SetPolicy(ctx, broker.Resource{Stream: name}, "{}"))
+	w.must(b.SetConsumerFilter(ctx, broker.Resource{Stream: name, Consumer: "reader"}, `{"partitionKey": ["a"]}`))
+	w.must(b.SetGroupFilter(ctx, name, "current", `{"partitionKey": ["b"]}`))
 }
 
 func TestDeletedStreamReturnsDespiteFaults(t *testing.T) {

@@ -32,6 +32,8 @@ type Source struct {
 	timeMs int64    // records that had expired by this time are left out
 	shards []*shard // by index
 	groups []string // the consumer groups, sorted
+
+	groupFilters map[string]string // patterns by group
 }
 
 // Find returns a stream of the backup with the given ID or, for "", of the newest backup that has it.
@@ -133,6 +135,17 @@ func withRows(ctx context.Context, from backup.Place, pieces []backup.Piece, kee
 
 func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", backup.ErrDamaged, fmt.Errorf(format, args...))
+}
+
+// consumerFilters returns the patterns of the registered consumers that have one. The definition cannot carry them.
+func (src *Source) consumerFilters() map[string]string {
+	patterns := map[string]string{}
+	for _, r := range src.Stream.Consumers(src.timeMs) {
+		if r.GoneMs == 0 && r.Filter != "" {
+			patterns[r.Name] = r.Filter
+		}
+	}
+	return patterns
 }
 
 // definition returns the command that creates the stream under a name, and the number of resource

@@ -141,11 +141,15 @@ func (w *world) contents(name string) map[string]any {
 	for _, sh := range w.stream(name).Shards() {
 		stamps[sh.ID.Index], all[fmt.Sprint(sh.ID.Index, sh.Range, sh.Phase, sh.Parent, sh.Adjacent)] = w.read(name, sh)
 	}
+	for _, c := range w.stream(name).Consumers(0) {
+		all["filter of consumer "+c.Name] = c.Filter
+	}
 	groups, _, err := w.broker.ConsumerGroups(w.Context(), name, "", 100)
 	w.must(err)
 	for _, info := range groups {
 		g, err := w.broker.ConsumerGroup(w.Context(), name, info.Name)
 		w.must(err)
+		all["filter of group "+g.Name] = g.Filter
 		for _, c := range g.Shards {
 			processed := 0
 			for _, s := range stamps[c.Shard] {

@@ -92,10 +92,20 @@ func (m *Mapping) consumer() string {
 	return name
 }
 
-// checkConsumer ends the access that a consumer gave when it is deregistered.
+// checkConsumer ends the access that a consumer gave when it is deregistered. A mapping does not subscribe,
+// so it rejects a consumer with a filter instead of ignoring that.
 func (r *Registry) checkConsumer(m *Mapping) error {
-	if name := m.consumer(); name != "" && r.broker.ConsumerARN(m.Stream, name) != m.StreamARN {
+	name := m.consumer()
+	if name == "" {
+		return nil
+	}
+	if r.broker.ConsumerARN(m.Stream, name) != m.StreamARN {
 		return stream.Errorf(stream.CodeNotFound, "The consumer %s is not registered.", m.StreamARN)
+	}
+	if s, ok := r.broker.Cluster().Metadata().Stream(m.Stream); ok {
+		if c, ok := s.Consumer(name, 0, r.broker.Cluster().MetadataTimeMs()); ok && c.Filter != "" {
+			return invalid("The consumer %s has a filter, which triggers do not apply. Remove it, and use FilterCriteria.", m.StreamARN)
+		}
 	}
 	return nil
 }

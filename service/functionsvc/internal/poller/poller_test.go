@@ -118,6 +118,11 @@ func TestRegisteredConsumerAsSource(t *testing.T) {
 		w.deny("kinesis:GetRecords")
 		w.expect(5, "a")
 
+		w.Must(w.Broker.SetConsumerFilter(ctx, broker.Resource{Stream: "s", Consumer: "c"}, `{"partitionKey": ["other"]}`))
+		w.put("filtered")
+		w.expect(2, "")
+		w.expectProgress(m, true, "has a filter, which triggers do not apply")
+
 		w.Must(w.Broker.DeregisterConsumer(ctx, broker.Resource{Stream: "s", Consumer: "c"}))
 		w.put("b")
 		w.expect(2, "")

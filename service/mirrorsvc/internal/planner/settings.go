@@ -68,7 +68,8 @@ func (f *follower) settings(ctx context.Context) []setting {
 		}}
 	}
 	// Consumers are never removed, because local applications may register their own.
-	consumers := slices.DeleteFunc(without(want.Consumers, have.Consumers), func(c string) bool { return strings.HasPrefix(c, connect.ConsumerPrefix) })
+	consumers := slices.DeleteFunc(without(want.Consumers, consumerNames(&have.Stream)), func(c string) bool { return strings.HasPrefix(c, connect.ConsumerPrefix) })
+	filters := f.changedFilters()
 	return []setting{
 		{"retention", want.RetentionHours != have.RetentionHours, func() error { return b.SetRetention(ctx, name, int(want.RetentionHours), stream.RetentionSet) }},
 		// It is never removed, because that needs a right of its own in this cluster.
@@ -90,6 +91,7 @@ func (f *follower) settings(ctx context.Context) []setting {
 		{"tags", !maps.Equal(userTags(want.Tags), userTags(have.Tags)), func() error { return f.copyTags(ctx) }},
 		{"resource policy", want.Policy != have.Policy && (want.Policy != "" || f.sameARN()), func() error { return f.copyPolicy(ctx) }},
 		{"registered consumers", len(consumers) > 0, func() error { return f.register(ctx, consumers) }},
+		{"consumers' filters", len(filters) > 0, func() error { return f.copyFilters(ctx, filters) }},
 	}
 }
 

@@ -3,11 +3,11 @@ package standby
 import (
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/internal/core/servicegroup"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/internal/kvdoc"
@@ -17,10 +17,7 @@ import (
 
 const groupKind = "consumer group"
 
-// serviceGroup matches the groups of triggers and delivery streams, which travel with their owners.
-var serviceGroup = regexp.MustCompile(`^(lambda\.[0-9a-f]{8}-[0-9a-f-]{27}|delivery\..+\.\d+)$`)
-
-// groups is the mirrored.Kind of the consumer groups of applications. A group has no definition that could
+// groups is the mirrored.Kind of the consumer groups of applications. A group has no place to
 // say that a mirror has created it, so a claim in the key-value store does, until the promotion.
 type groups struct {
 	broker *broker.Broker
@@ -37,18 +34,18 @@ func newGroups(env *service.Env) groups {
 
 func claimKey(s mirrored.Stream, group string) []byte { return []byte("group/" + s.Name + ":" + group) }
 
-// names returns all consumer groups of a stream.
-func (g groups) names(ctx context.Context, s mirrored.Stream) (map[string]bool, error) {
+// names returns all consumer groups of a stream, and their filters.
+func (g groups) names(ctx context.Context, s mirrored.Stream) (names map[string]bool, filters map[string]string, _ error) {
 	all, _, err := g.broker.ConsumerGroups(ctx, s.Name, "", 2*broker.MaxConsumerGroups) // concurrent creations can exceed the limit
-	names := make(map[string]bool, len(all))
+	names, filters = make(map[string]bool, len(all)), make(map[string]string, len(all))
 	for _, group := range all {
-		names[group.Name] = true
+		names[group.Name], filters[group.Name] = true, group.Filter
 	}
-	return names, err
+	return names, filters, err
 }
 
 func (g groups) List(ctx context.Context, s mirrored.Stream) (all []mirrored.Resource, _ error) {
-	names, err := g.names(ctx, s)
+	names, filters, err := g.names(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -57,8 +54,8 @@ func (g groups) List(ctx context.Context, s mirrored.Stream) (all []mirrored.Res
 		maps.Copy(names, claimed) // so that an interrupted deletion is completed
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if !serviceGroup.MatchString(name) {
-			all = append(all, mirrored.Resource{Name: name, ID: name, Group: name, Mirrored: claimed[name]})
+		if !servicegroup.Is(name) { // those travel with their owners
+			all = append(all, mirrored.Resource{Name: name, ID: name, Group: name, Mirrored: claimed[name], Definition: []byte(filters[name])})
 		}
 	}
 	return all, err
@@ -82,14 +79,14 @@ func (g groups) claimed(ctx context.Context, s mirrored.Stream) (map[string]bool
 	return names, err
 }
 
-// Export has nothing to add to a group's checkpoints.
+// Export has nothing to add to a group's checkpoints, and to its filter, which List has made its definition.
 func (groups) Export(context.Context, mirrored.Stream, *mirrored.Resource) error { return nil }
 
 // AwaitStop does not wait, because applications may go on reading a stopped stream.
 func (groups) AwaitStop(context.Context, mirrored.Stream, mirrored.Resource) error { return nil }
 
 func (g groups) Import(ctx context.Context, c *mirrored.Copy, r mirrored.Resource) ([]Item, error) {
-	if stream.CheckName(r.Name) != nil || serviceGroup.MatchString(r.Name) {
+	if stream.CheckName(r.Name) != nil || servicegroup.Is(r.Name) {
 		return nil, mirrored.Refuse("its name is not valid")
 	}
 	err := g.claims.Update(ctx, func(txn *kv.Txn) error {
@@ -105,7 +102,7 @@ func (g groups) Import(ctx context.Context, c *mirrored.Copy, r mirrored.Resourc
 	if err != nil {
 		return nil, err
 	}
-	return nil, c.SetCheckpoints(ctx, r.Name, r.Checkpoints, nil)
+	return nil, c.SetGroup(ctx, r.Name, string(r.Definition), r.Checkpoints, nil)
 }
 
 func (g groups) Delete(ctx context.Context, s mirrored.Stream, r mirrored.Resource) error {

@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"slices"
 	"strings"
 	"unicode"
 
@@ -16,6 +17,8 @@ const MaxSnapshotBytes = 16 << 20
 
 const (
 	snapshotVersion = 1
+	// filteredVersion differs only in that consumer groups have filters, which an older target would drop.
+	filteredVersion = 2
 
 	// These bound the memory of a decoded snapshot.
 	maxResources       = 10_000
@@ -38,8 +41,15 @@ func flag(set bool) uint64 {
 	return 0
 }
 
+func (s *snapshot) version() byte {
+	if slices.ContainsFunc(s.resources, func(r mirrored.Resource) bool { return r.Kind == groupKind && len(r.Definition) > 0 }) {
+		return filteredVersion
+	}
+	return snapshotVersion
+}
+
 func (s *snapshot) encode() []byte {
-	b := varint.AppendSized(varint.AppendSized([]byte{snapshotVersion}, s.realm.Account), s.realm.Region)
+	b := varint.AppendSized(varint.AppendSized([]byte{s.version()}, s.realm.Account), s.realm.Region)
 	b = varint.Append(b, flag(s.stopped), uint64(len(s.resources)))
 	for i := range s.resources {
 		b = appendResource(b, &s.resources[i])
@@ -60,7 +70,7 @@ func appendResource(b []byte, r *mirrored.Resource) []byte {
 }
 
 func decodeSnapshot(b []byte) (*snapshot, error) {
-	if len(b) > 0 && b[0] > snapshotVersion {
+	if len(b) > 0 && b[0] > filteredVersion {
 		return nil, stream.Errorf(stream.CodeInvalidArgument, "the source sent its consumers' state in format %d; upgrade this cluster", b[0])
 	}
 	in := varint.NewReader(b)
@@ -69,7 +79,7 @@ func decodeSnapshot(b []byte) (*snapshot, error) {
 		in.Require(t == printable(t))
 		return t
 	}
-	in.Require(len(b) <= MaxSnapshotBytes && in.Byte() == snapshotVersion)
+	in.Require(len(b) <= MaxSnapshotBytes && in.Byte() >= snapshotVersion)
 	s := &snapshot{realm: stream.Realm{Account: text(), Region: text()}, stopped: in.AtMost(1) == 1}
 	room := uint64(maxCheckpoints)
 	for n := in.AtMost(maxResources); n > 0 && !in.Failed(); n-- {
@@ -82,7 +92,7 @@ func decodeSnapshot(b []byte) (*snapshot, error) {
 		}
 		s.resources = append(s.resources, r)
 	}
-	if in.Failed() || in.Len() > 0 {
+	if in.Failed() || in.Len() > 0 || b[0] != s.version() {
 		return nil, stream.Errorf(stream.CodeInvalidArgument, "the source sent a malformed snapshot of its consumers' state")
 	}
 	return s, nil

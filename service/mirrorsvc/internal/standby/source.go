@@ -21,7 +21,7 @@ func (s *Standby) Export(ctx context.Context, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	groups, err := s.groups.names(ctx, of)
+	groups, _, err := s.groups.names(ctx, of)
 	if err != nil {
 		return nil, err
 	}

@@ -113,7 +113,7 @@ func (s *Standby) ends(ctx context.Context, of mirrored.Stream) (ends map[uint32
 func (s *Standby) apply(ctx context.Context, t Target, c *mirrored.Copy, source []mirrored.Resource) (report Report, failure error) {
 	_, local, err := s.list(ctx, c.Name)
 	if err == nil {
-		c.Groups, err = s.groups.names(ctx, c.Stream)
+		c.Groups, c.Filters, err = s.groups.names(ctx, c.Stream)
 	}
 	if err != nil {
 		return report, err
