@@ -45,6 +45,7 @@ type GroupView struct {
 	Members    int               `json:"members"`
 	Generation uint64            `json:"generation"`
 	Created    string            `json:"created"`
+	Filter     string            `json:"filter,omitempty"`
 	MemberList []groupMemberView `json:"memberList,omitempty"`
 	Shards     []groupShardView  `json:"shards,omitempty"`
 }
@@ -69,7 +70,22 @@ type groupShardView struct {
 }
 
 func viewOfGroup(g client.ConsumerGroup) GroupView {
-	return GroupView{Name: g.Name, Members: g.Members, Generation: g.Generation, Created: cli.Moment(g.Created)}
+	return GroupView{Name: g.Name, Members: g.Members, Generation: g.Generation, Created: cli.Moment(g.Created), Filter: g.Filter}
+}
+
+func allGroups(ctx context.Context, c *client.Client, name string) ([]GroupView, error) {
+	views := []GroupView{}
+	for after, more := "", true; more; {
+		groups, m, err := c.ListGroups(ctx, name, after, 1000)
+		if err != nil {
+			return nil, err
+		}
+		for _, g := range groups {
+			views, after = append(views, viewOfGroup(g)), g.Name
+		}
+		more = m && len(groups) > 0
+	}
+	return views, nil
 }
 
 func newGroupList(std cli.Stdio) *cobra.Command {
@@ -81,16 +97,9 @@ func newGroupList(std cli.Stdio) *cobra.Command {
 		Args:    remote.StreamName,
 	}
 	return r.Bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		views := []GroupView{}
-		for after, more := "", true; more; {
-			groups, m, err := c.ListGroups(ctx, args[0], after, 1000)
-			if err != nil {
-				return err
-			}
-			for _, g := range groups {
-				views, after = append(views, viewOfGroup(g)), g.Name
-			}
-			more = m && len(groups) > 0
+		views, err := allGroups(ctx, c, args[0])
+		if err != nil {
+			return err
 		}
 		none := "Stream " + args[0] + " has no consumer groups."
 		return remote.List(r, views, none, []string{"NAME", "MEMBERS", "CREATED"}, func(t *cli.Table, v GroupView) {

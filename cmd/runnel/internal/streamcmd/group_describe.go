@@ -66,6 +66,9 @@ func describeGroup(r *remote.Remote, v GroupView, info client.ConsumerGroupInfo)
 	t.Row("name", v.Name)
 	t.Row("created", v.Created)
 	t.Row("members", v.Members)
+	if v.Filter != "" {
+		t.Row("filter", v.Filter)
+	}
 	if err := t.Flush(); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/internal/core/filter"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -27,6 +28,9 @@ type tail struct {
 	limit    int
 	consumer string
 	maxStale time.Duration
+	filter   *filter.Pattern // may be nil
+	unpack   bool
+	notJSON  notJSONCount
 }
 
 // Tail returns "runnel tail".
@@ -45,6 +49,16 @@ func Tail(std cli.Stdio) *cobra.Command {
 		Name: "max-stale", Usage: "allow reads from followers that are at most `DURATION` behind, e.g. 5s; 0 reads from leaders only",
 		Default: "0s", Parse: config.Duration(&t.maxStale, 0, time.Hour),
 	})
+	s.Add(config.Setting{
+		Name: "filter", Usage: "receive only the records that match `PATTERN`, in the syntax of Lambda's event filters, on partitionKey and data",
+		Parse: func(text string) (err error) {
+			if text != "" {
+				t.filter, err = filter.Parse(text)
+			}
+			return err
+		},
+	})
+	s.AddSwitch("unpack", "print the records inside KPL aggregates, and decompress those that Runnel's producer has compressed", &t.unpack)
 	cmd := &cobra.Command{
 		Use:     "tail STREAM",
 		Short:   "Print the records of a stream as they arrive",
@@ -53,10 +67,15 @@ func Tail(std cli.Stdio) *cobra.Command {
 child shard is read once its parents are finished.
 
 --output raw prints each record's data and a line feed. --output json prints one object per line, with the data as
-text in "data", or as base64 in "dataBase64" if it is not UTF-8.`,
+text in "data", or as base64 in "dataBase64" if it is not UTF-8.
+
+With --filter, the server skips the other records, and those that are not JSON are counted on standard error. It sends
+an aggregate whole if one of its records matches; --unpack then prints only the matching ones. In JSON output, a record
+from an aggregate has its index in "subSequence".`,
 		Example: `  runnel tail orders
   runnel tail orders --from horizon --no-follow > orders.txt
   runnel tail orders --from 2026-11-26T08:00:00Z --output json | jq .partitionKey
+  runnel tail orders --filter '{"data": {"status": ["failed"]}}' --unpack
   runnel tail orders --from 10m --shard shardId-000000000003`,
 		Args: remote.StreamName,
 	}
@@ -82,7 +101,13 @@ func (t *tail) run(ctx context.Context, c *client.Client, args []string) error {
 	if err != nil {
 		return err
 	}
-	var opts []client.SubscribeOption
+	opts := []client.SubscribeOption{client.OnSkipped(t.notJSON.add)}
+	if t.filter != nil {
+		opts = append(opts, client.WithFilter(t.filter.String()))
+	}
+	if !t.noFollow {
+		t.notJSON.warnTo = t.Err
+	}
 	if t.shard != "" {
 		opts = append(opts, client.WithShards(t.shard))
 	}
@@ -99,6 +124,7 @@ func (t *tail) run(ctx context.Context, c *client.Client, args []string) error {
 	if err != nil {
 		return err
 	}
+	defer t.notJSON.printTotal(t.Err)
 	defer f.Close()
 	w := bufio.NewWriterSize(t.Out, 256<<10)
 	err = t.show(ctx, f, w)
@@ -132,7 +158,7 @@ func (t *tail) show(ctx context.Context, f *client.Follower, w *bufio.Writer) er
 		if err != nil {
 			return err
 		}
-		for r := range b.Records() {
+		for r := range t.records(b) {
 			if err := t.record(w, b.Shard, r); err != nil {
 				return err
 			}
@@ -161,7 +187,7 @@ func (t *tail) ended(b *client.Batch) {
 	fmt.Fprintf(t.Err, "-- %s is closed; continuing with %s\n", b.Shard, strings.Join(ids, " and "))
 }
 
-func (t *tail) record(w *bufio.Writer, shard string, r client.StoredRecord) error {
+func (t *tail) record(w *bufio.Writer, shard string, r tailRecord) error {
 	if !t.JSON() {
 		if _, err := w.Write(r.Data); err != nil {
 			return err
@@ -170,5 +196,8 @@ func (t *tail) record(w *bufio.Writer, shard string, r client.StoredRecord) erro
 	}
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
-	return enc.Encode(remote.ViewOfRecord(shard, r))
+	return enc.Encode(struct {
+		remote.RecordView
+		SubSequence *int `json:"subSequence,omitempty"`
+	}{remote.ViewOfRecord(shard, r.StoredRecord), r.subSequence})
 }
