@@ -1,7 +1,8 @@
 import { useState } from "preact/hooks";
 import { fullName, isNotFound, useQuery } from "../../api";
 import { Link, links, navigate, type RouteProps } from "../../app/router";
-import { Button, Card, confirm, Empty, fmt, Loaded, Notice, Page, Table, toast } from "../../ui";
+import { Button, Card, CodeBlock, confirm, Empty, fmt, Loaded, Notice, Page, Table, toast } from "../../ui";
+import { FilterDialog } from "./filters";
 import { deliveryOf, groups, isTriggerGroup, leasesOf, useTriggerFunctions } from "./groups";
 import { LeaseView } from "./LeaseView";
 import { ResetDialog } from "./ResetDialog";
@@ -9,12 +10,13 @@ import { ResetDialog } from "./ResetDialog";
 export function GroupPage({ params: { stream = "", group = "" } }: RouteProps) {
   const target = { stream: fullName(stream), group };
   const [resetting, setResetting] = useState<{ shard?: string }>();
+  const [filtering, setFiltering] = useState(false);
   const [every, setEvery] = useState(3000);
   const query = useQuery(
     async (signal) => {
       const state = await groups.describeGroup(target, { signal });
       if (state.shards.length > 1000) setEvery(15_000); // measuring lag reads from every shard
-      return { members: state.members, leases: leasesOf(state) };
+      return { members: state.members, leases: leasesOf(state), filter: state.group?.filter ?? "" };
     },
     [stream, group],
     { every },
@@ -45,9 +47,12 @@ export function GroupPage({ params: { stream = "", group = "" } }: RouteProps) {
         !gone && (
           <>
             {!delivery && !isTriggerGroup(group) && (
-              <Button variant="danger" onClick={remove}>
-                Delete group
-              </Button>
+              <>
+                <Button variant="danger" onClick={remove}>
+                  Delete group
+                </Button>
+                <Button onClick={() => setFiltering(true)}>Change filter</Button>
+              </>
             )}
             <Button variant="primary" onClick={() => setResetting({})}>
               Reset group
@@ -76,8 +81,13 @@ export function GroupPage({ params: { stream = "", group = "" } }: RouteProps) {
         </Card>
       ) : (
         <Loaded query={query}>
-          {({ members, leases }) => (
+          {({ members, leases, filter }) => (
             <>
+              {filter && (
+                <Card title="Filter" description="Members receive only the records that match. Lag counts all records.">
+                  <CodeBlock text={filter} />
+                </Card>
+              )}
               <LeaseView
                 name={group}
                 leases={leases}
@@ -113,6 +123,16 @@ export function GroupPage({ params: { stream = "", group = "" } }: RouteProps) {
             </>
           )}
         </Loaded>
+      )}
+      {filtering && (
+        <FilterDialog
+          stream={target.stream}
+          kind="group"
+          name={group}
+          current={query.data?.filter ?? ""}
+          onDone={query.refresh}
+          onClose={() => setFiltering(false)}
+        />
       )}
       {resetting && (
         <ResetDialog

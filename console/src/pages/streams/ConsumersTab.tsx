@@ -4,6 +4,7 @@ import { ApplicationList, GroupList } from "../consumers/lists";
 import { SqlReaders } from "../consumers/SqlReaders";
 import { QueueList } from "../queues/QueueList";
 import type { TabProps } from "./data";
+import { FilterCard } from "./FilterCard";
 
 interface Consumer {
   ConsumerName: string;
@@ -42,6 +43,7 @@ export function ConsumersTab({ stream }: TabProps) {
           )}
         </Loaded>
       </Card>
+      <FilterCard stream={stream.name} />
     </>
   );
 }
