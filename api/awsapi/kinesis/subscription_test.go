@@ -251,3 +251,23 @@ func TestSlowSubscriberHoldsItsEvent(t *testing.T) {
 		}
 	})
 }
+
+// An event for each read in which a filter selects nothing could take more bytes than the selected records.
+func TestSubscriberHearsOfSkippedRecordsTwiceASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var steps []step
+		for i := range uint64(20) {
+			steps = append(steps, step{after: 90 * time.Millisecond, event: broker.SubscriptionEvent{Shard: shards()[1], Skipped: i + 1, MillisBehind: 7}})
+		}
+		steps[19].event.MillisBehind = 0
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		var times []int64
+		for _, h := range listen(ctx, steps...) {
+			times = append(times, h.after.Milliseconds())
+		}
+		if want := []int64{90, 630, 1170, 1710, 1800, 2000}; !slices.Equal(times, want) { // the last two: caught up, and the end
+			t.Errorf("events after %v ms, want %v", times, want)
+		}
+	})
+}

@@ -208,7 +208,7 @@ func TestLateMakingMovesNothing(t *testing.T) {
 	}
 	r.gets("a", all)
 	for _, begin := range []stream.From{{Kind: stream.Latest}, {Kind: stream.TrimHorizon}} {
-		_, err := late.create(ctx, "s", begin, seen)
+		_, err := late.create(ctx, groupCall{Stream: "s"}, begin, seen)
 		clustertest.WantCode(t, err, stream.CodeUnavailable, "")
 		for _, l := range r.has["a"] {
 			errs, err := n.Checkpoint(ctx, "s", r.group, "a", []GroupCheckpoint{{HeldLease: l, Next: 1}})
@@ -227,12 +227,12 @@ func TestLateMakingSkipsNothingThatWaits(t *testing.T) {
 	c := &session{groupState: &groupState{of: shardlog.ConsumerGroup{Stream: s.ID, Name: n.readersOf(1).group}}, svc: n.Service, data: n.groups.Get(1), s: s}
 	seen, err := c.fences(ctx, c.indexes())
 	if err == nil {
-		_, err = c.create(ctx, "s", stream.From{Kind: stream.TrimHorizon}, seen)
+		_, err = c.create(ctx, groupCall{Stream: "s"}, stream.From{Kind: stream.TrimHorizon}, seen)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = c.create(ctx, "s", stream.From{Kind: stream.Latest}, seen)
+	_, err = c.create(ctx, groupCall{Stream: "s"}, stream.From{Kind: stream.Latest}, seen)
 	clustertest.WantCode(t, err, stream.CodeUnavailable, "")
 	known, err := n.progress(ctx, s, c.of, c.indexes(), false)
 	if err != nil || len(known) != 4 || slices.ContainsFunc(known, func(p progress) bool { return p.Next != 0 }) {
