@@ -86,10 +86,17 @@ func (s *Subscription) startFiltering() *filtering {
 		if s.claim != nil {
 			of.Consumer, of.CreatedSec = s.claim.of.Consumer, s.claim.of.CreatedSec
 		}
-		// It queues behind earlier scans, or reconnecting would evade the limit.
-		s.filter = &filtering{counters: s.svc.countersOf(of), notBefore: s.svc.scans.book(s.svc.cluster.Elapsed(), 0)}
+		s.filter = &filtering{counters: s.svc.countersOf(of)}
 	}
 	return s.filter
+}
+
+// queueForScans makes a new subscription wait for earlier scans, or reconnecting would evade the limit. It
+// must not be called later: a caller that has found Rest to be 0 would take the wait for the end of the shard.
+func (s *Subscription) queueForScans() {
+	if s.filter != nil {
+		s.filter.notBefore = s.svc.scans.book(s.svc.cluster.Elapsed(), 0)
+	}
 }
 
 func (s *Subscription) stopFiltering() {

@@ -129,6 +129,7 @@ func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from st
 		s.Close()
 		return nil, err
 	}
+	s.queueForScans()
 	s.maxStale, s.reportExpired, s.acceptCompressed = t.MaxStale, t.ReportExpired, t.AcceptCompressed
 	s.acceptVector = compression.AcceptsVector(ctx)
 	if t.Consumer == "" && t.LimitAnonymous {
