@@ -11,7 +11,7 @@ import (
 func (s service) deleteStream() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "DeleteStream",
-		Doc:  "Deletes a stream and all its records. It is gone when the call returns, or DELETING for the lifecycle delay if one is set. A stream that has a channel or a queue cannot be deleted.",
+		Doc:  "Deletes a stream and all its records. It is gone when the call returns, or DELETING for the lifecycle delay if one is set. A stream that is protected, or has a channel or a queue, cannot be deleted. \"runnel stream undelete\" can undo the call within the cluster's undo period.",
 		Input: addressed("DeleteStreamInput",
 			shapes.Optional("EnforceConsumerDeletion", boolean, "also delete the stream's registered consumers"),
 		),
