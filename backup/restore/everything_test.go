@@ -136,6 +136,8 @@ func (a awsCall) send(t *testing.T, c *cluster) string {
 	t.Helper()
 	name, prefix, _ := strings.Cut(a.service, " ")
 	header := http.Header{"Content-Type": {"application/x-amz-json-1.1"}, "X-Amz-Target": {prefix + "." + a.operation}}
+	header.Set("Amz-Sdk-Invocation-Id", "7c1d6a0e-3f52-4b8e-9a41-5d2f8c6b0e13") // a put then leaves a row for its retries
+	header.Set("Amz-Sdk-Request", "attempt=1")
 	if a.service == dynamoDB || a.service == cloudWatch {
 		header.Set("Content-Type", "application/x-amz-json-1.0")
 	}
@@ -269,6 +271,11 @@ func populate(t *testing.T, c *cluster) {
 		_, row, err := c.nodes[0].Broker().Cluster().Store().Get(key.MetaName("deleted"))
 		return err == nil && row.Close() == nil
 	})
+	check(t, c.client.SetUndoPeriod(ctx, time.Hour))
+	c.create(t, "kept", 1)
+	check(t, c.put(ctx, newLedger(), "kept", "kept", 5, 10))
+	check(t, c.client.DeleteStream(ctx, "kept"))
+	check(t, c.client.WaitDeleted(ctx, "kept"))
 	testenv.Eventually(t, "the start of delivery", func() bool {
 		d, err := c.client.DescribeDelivery(ctx, "lake")
 		return err == nil && len(d.Shards) > 0 && !slices.ContainsFunc(d.Shards, func(s client.DeliveryShard) bool { return s.Node == "" })
@@ -314,6 +321,9 @@ func describe(t *testing.T, c *cluster) map[string]string {
 	for _, name := range []string{"orders", "packed", "changes", "old-rows", "old-packs"} {
 		all["reading "+name] = fmt.Sprint(c.read(t, name))
 	}
+	kept, err := c.client.ListKept(t.Context(), "")
+	check(t, err)
+	all["ListKept"] = fmt.Sprintf("%+v", kept)
 	group, err := c.client.DescribeGroup(t.Context(), "orders", "billing")
 	check(t, err)
 	var positions bytes.Buffer

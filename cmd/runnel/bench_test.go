@@ -35,7 +35,7 @@ func benchUntilBusy(t *testing.T, file, scenario string, flags ...string) string
 // A short load of a node writes its reports, which are merged and compared, and leaves no stream.
 func TestBench(t *testing.T) {
 	t.Parallel()
-	startDev(t, filepath.Join(t.TempDir(), "data"), "--quotas", "off")
+	dev := startDev(t, filepath.Join(t.TempDir(), "data"), "--quotas", "off")
 	dir := t.TempDir()
 	path := func(name string) string { return filepath.Join(dir, name) }
 	out := benchUntilBusy(t, path("a.json"), "produce", "--rate", "500", "--csv", path("a.csv"), "--html", path("a.html"))
@@ -68,6 +68,10 @@ func TestBench(t *testing.T) {
 	}
 	if o := call(t, "", "bench", "queue", "--protocol", "json", "--receive-batch", "11"); o.code != cli.ExitUsage {
 		t.Errorf("a batch that the AWS API does not allow: %+v", o)
+	}
+	benchUntilBusy(t, path("aws.json"), "produce", "--protocol", "json", "--http", dev.aws)
+	if out := must(t, "", "stream", "kept"); strings.Contains(out, "bench") {
+		t.Errorf("the cluster keeps a load's stream:\n%s", out)
 	}
 	if out := must(t, "", "stream", "list"); !strings.Contains(out, "There are no streams") {
 		t.Errorf("a load has left something:\n%s", out)

@@ -7,11 +7,13 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/runnel-io/runnel/bench/overaws"
 	"github.com/runnel-io/runnel/bench/overgrpc"
 	"github.com/runnel-io/runnel/bench/scenario"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/workload"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/stream"
@@ -71,7 +73,38 @@ func (b *bench) overAWS() (scenario.Service, func() error, error) {
 	if err != nil {
 		return nil, nil, cli.Usage("--http: %w", err)
 	}
-	return s, s.Close, nil
+	if b.given("http") && !b.given("endpoint") { // the server's gRPC address is unknown, if it is Runnel at all
+		return s, s.Close, nil
+	}
+	return purging{s, b.remote}, s.Close, nil
+}
+
+// purging deletes the temporary stream over gRPC if it can, because the AWS API leaves it to be kept for undo.
+type purging struct {
+	*overaws.Service
+	remote *remote.Remote
+}
+
+func (p purging) Delete(ctx context.Context, name string) error {
+	if p.purge(ctx, name) == nil {
+		return nil
+	}
+	return p.Service.Delete(ctx, name)
+}
+
+func (p purging) purge(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	c, err := p.remote.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	prefix, err := p.remote.NamePrefix(ctx, c)
+	if err != nil {
+		return err
+	}
+	return c.PurgeStream(ctx, prefix+name)
 }
 
 // awsConfig returns how to reach the AWS API at an address or URL, or at a comma-separated list of them.
