@@ -295,3 +295,16 @@ func TestRetryWindowShrinksToItsMemory(t *testing.T) {
 		m.wantRecords("after the retry of a forgotten call", "s", calls+1)
 	})
 }
+
+func TestCallIsRememberedForALimitedNumberOfAttempts(t *testing.T) {
+	t.Parallel()
+	withMovingShard(t, Config{}, func(_ *testing.T, m *moving) {
+		c := newSDKCall("endless", 1)
+		first := m.send(c, 1)
+		for number := uint16(2); number <= 64; number++ {
+			m.wantRetry("within the limit", c, 1000*number, first)
+		}
+		m.send(c, 2)
+		m.wantRecords("beyond the limit", "s", 2)
+	})
+}

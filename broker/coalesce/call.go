@@ -18,6 +18,7 @@ type call struct {
 	pieces  int // in flight
 	bytes   int64
 	claim   *Claim // may be nil; it ends when the call is answered
+	note    *note  // of Claim.Note, which has no batches
 
 	command shardlog.Command // of Do; nil for Append
 	answer  shardlog.Answer
@@ -89,7 +90,11 @@ const recordOverhead = 64
 // answer. CodeUnknownOutcome means that it may take effect yet; all commands
 // may be repeated.
 func (c *Coalescer) Do(ctx context.Context, command shardlog.Command) (shardlog.Answer, error) {
-	k := &call{command: command, done: make(chan struct{})}
+	return c.await(ctx, &call{command: command, done: make(chan struct{})})
+}
+
+// await queues a call without records, and waits for its answer.
+func (c *Coalescer) await(ctx context.Context, k *call) (shardlog.Answer, error) {
 	if err := c.enqueue(k); err != nil {
 		return shardlog.Answer{}, err
 	}
@@ -107,14 +112,14 @@ func (c *Coalescer) Do(ctx context.Context, command shardlog.Command) (shardlog.
 func (c *Coalescer) enqueue(k *call) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.serving || k.claim != nil && (c.lost || k.claim.terms != c.terms) {
+	if !c.serving || k.claim != nil && c.ended(k.claim.terms) || k.note != nil && c.ended(k.note.terms) {
 		return errNotLeader
 	}
 	// A call that is larger than the whole budget passes when it is alone.
 	if k.command == nil && c.bytes > 0 && c.bytes+k.bytes > c.cfg.QueueBytes {
 		return errOverloaded
 	}
-	if k.command == nil {
+	if len(k.batches) > 0 {
 		c.linger.arrived(time.Now(), k.bytes, k.batches, c.bytes > 0)
 	} else {
 		c.linger.hurry(time.Now())
@@ -160,7 +165,7 @@ func (c *Coalescer) abandon(k *call) error {
 // refuse answers what is left of a call, which is out of the queue, with an
 // error. Under the lock.
 func (c *Coalescer) refuse(k *call, why error) {
-	if k.command != nil {
+	if k.command != nil || k.note != nil {
 		k.err = why
 		c.answer(k)
 		return

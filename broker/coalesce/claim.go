@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/broker/internal/attempts"
-	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/core/invocation"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 )
@@ -52,6 +51,9 @@ func (c *Coalescer) Claim(ctx context.Context, head attempts.Head) (*Claim, erro
 	}
 }
 
+// ended reports whether the proposer has stopped serving since it granted a Claim. The caller holds the lock.
+func (c *Coalescer) ended(terms uint64) bool { return c.lost || terms != c.terms }
+
 // Release ends a Claim. It does nothing after Append or an earlier Release, or if cl is nil.
 func (cl *Claim) Release() {
 	if cl == nil || cl.released {
@@ -71,10 +73,26 @@ func (c *Coalescer) unclaim(id invocation.ID) {
 	delete(c.claims, id)
 }
 
-// Note stores a mark without records, so that the group remembers the attempt's number.
+// noteBytes is about the size of a mark without records.
+const noteBytes = 32
+
+// Note stores a mark without records, so that the group remembers the attempt's number. It shares an entry with
+// appends, because retries come in bursts and a control command would hold up every put of the group.
 func (cl *Claim) Note(ctx context.Context) error {
-	_, err := cl.c.Do(ctx, shardlog.Append{Marks: (&attempts.Mark{Head: cl.Head}).Append(nil)})
+	_, err := cl.c.await(ctx, &call{note: &note{cl.Head, cl.terms}, bytes: noteBytes, done: make(chan struct{})})
 	return err
+}
+
+// note is what a call of Note needs of its Claim, which the caller keeps.
+type note struct {
+	head  attempts.Head
+	terms uint64
+}
+
+// takeNote adds a call of Note, which is out of the queue, to the entry.
+func (fl *filler) takeNote(k *call) {
+	k.pieces, k.touched = 1, true
+	fl.f.notes, fl.size = append(fl.f.notes, k), fl.size+noteBytes
 }
 
 // Append is Coalescer.Append for batches that have Indexes. It marks their records, and ends the Claim.
@@ -98,6 +116,9 @@ func (c *Coalescer) marksOf(f *flight, blocks []block) []byte {
 			mark.Head = p.call.claim.Head
 			c.marks, mark.Pieces = mark.Append(c.marks), mark.Pieces[:0]
 		}
+	}
+	for _, k := range f.notes {
+		c.marks = (&attempts.Mark{Head: k.note.head}).Append(c.marks)
 	}
 	c.marked = mark.Pieces
 	return c.marks

@@ -56,6 +56,7 @@ type flight struct {
 	stamp    int64
 	pieces   []piece // in the order of their calls, in which they are answered
 	calls    []*call // whose records are read until the entry is encoded
+	notes    []*call // of Claim.Note
 	blocks   int
 	records  int
 	bytes    int
@@ -116,6 +117,13 @@ func (c *Coalescer) fill() *flight {
 			c.refuse(k, errCancelled)
 			continue
 		}
+		if k.note != nil {
+			fl.takeNote(c.queue.pop())
+			if fl.size >= fl.limit {
+				break
+			}
+			continue
+		}
 		full := c.takeFrom(k)
 		if k.taken() {
 			c.queue.pop()
@@ -127,7 +135,7 @@ func (c *Coalescer) fill() *flight {
 			break
 		}
 	}
-	if len(fl.blocks) == 0 {
+	if len(fl.blocks) == 0 && len(fl.f.notes) == 0 {
 		fl.reuse(fl.f)
 		return nil
 	}

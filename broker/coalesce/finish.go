@@ -49,7 +49,7 @@ func (c *Coalescer) finishControl(k *call, result any, err error) {
 	case error:
 		k.err = r
 	default:
-		if _, isNote := k.command.(shardlog.Append); err == nil && !isNote {
+		if err == nil {
 			k.err = stream.Errorf(stream.CodeInternal, "unexpected response %T", result)
 		}
 	}
@@ -75,6 +75,10 @@ func (c *Coalescer) finishAppend(f *flight, result any, err error) {
 			span.First, span.ArrivedMs = p.first, f.stamp
 		}
 		c.finishPiece(p, span)
+	}
+	for _, k := range f.notes {
+		k.pieces, k.err = 0, err
+		c.answer(k)
 	}
 	c.filler.reuse(f)
 }

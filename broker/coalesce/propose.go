@@ -51,7 +51,9 @@ func (c *Coalescer) proposeAppend(f *flight) {
 	}
 	encoded := entry.Finish(c.term, command)
 	f.bytes = encoded.Len()
-	c.compressor.shrinks = c.filler.size / f.bytes
+	if f.blocks > 0 {
+		c.compressor.shrinks = c.filler.size / f.bytes
+	}
 	c.release(f)
 	c.send(f, encoded)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/runnel-io/runnel/internal/core/invocation"
+	"github.com/runnel-io/runnel/internal/lib/lists"
 	"github.com/runnel-io/runnel/internal/lib/planted"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -21,28 +22,34 @@ func Alone(id invocation.ID, nonce uint64) invocation.ID {
 	return id
 }
 
+// maxNumbers bounds the attempts of a call that a group remembers, and so the work of each. Attempts that fail before
+// they reach the group do not count.
+const maxNumbers = 64
+
 // MayRetry reports whether one group's marks of a call allow a request to be taken for a retry. They do not if
 // another request has had its attempt number, or may have had it in a mark that is forgotten.
 func MayRetry(marks []Mark, c *invocation.Call) bool {
+	known := numbers(marks)
 	for i := range marks {
 		m := &marks[i]
 		repeated := m.Attempt == c.Attempt && m.Nonce != c.Nonce && !planted.On(planted.RetryAnyNumber)
-		if repeated || m.Others > Others(marks, m.Attempt) {
+		if repeated || int(m.Others) >= len(known) {
 			return false
 		}
 	}
-	return true
+	return len(known) < maxNumbers || slices.Contains(known, c.Attempt)
 }
 
 // Others counts the attempt numbers in marks besides one.
 func Others(marks []Mark, attempt uint16) uint16 {
-	var numbers []uint16
-	for i := range marks {
-		if n := marks[i].Attempt; n != attempt && !slices.Contains(numbers, n) {
-			numbers = append(numbers, n)
-		}
-	}
-	return uint16(len(numbers))
+	return uint16(len(slices.DeleteFunc(numbers(marks), func(n uint16) bool { return n == attempt })))
+}
+
+// numbers returns the distinct attempt numbers in marks.
+func numbers(marks []Mark) []uint16 {
+	all := lists.Map(marks, func(m Mark) uint16 { return m.Attempt })
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // Stored is where a record is.

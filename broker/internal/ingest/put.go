@@ -185,7 +185,7 @@ type put struct {
 
 	attempts  int  // before the current one
 	scattered bool // records go to any shard
-	pinned    bool // unless their call has chosen their keys
+	pinned    bool // each scattered record keeps the hash key that its call's ID gives it
 	unsealed  bool // records were rejected because the encryption changed
 
 	keys    []stream.HashKey

@@ -156,9 +156,10 @@ func (p *put) assignClaims() {
 }
 
 // resends reports whether records that failed with err are sent again although they may have been stored. That is
-// safe for an SDK's call, and spares its application a retry that nothing could recognize. It remembers the error.
+// safe for an SDK's call whose records go to the same shards again, and spares its application a retry that nothing
+// could recognize. It remembers the error.
 func (p *put) resends(which []int32, err error) bool {
-	if p.call == nil || p.local || stream.CodeOf(err) != stream.CodeUnknownOutcome {
+	if p.call == nil || p.local || p.scattered && !p.pinned || stream.CodeOf(err) != stream.CodeUnknownOutcome {
 		return false
 	}
 	if p.unknown == nil {
