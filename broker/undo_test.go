@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/coalesce"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/core/caps"
@@ -19,6 +20,7 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -290,6 +292,58 @@ func TestRetentionCutIsUndone(t *testing.T) {
 	})
 }
 
+func TestLateCutDoesNotRepeatAfterItsUndo(t *testing.T) {
+	t.Parallel()
+	withUndo(t, Config{}, func(t *testing.T, u *undoing) {
+		u.retain(168)
+		u.add()
+		u.pass(30 * time.Hour)
+		u.retain(24)
+		g := u.groups.Get(u.shard().Group)
+		state, _ := g.Machine.Shard(u.id)
+		late := shardlog.KeepShards{Change: shardstate.KeepChange{Epoch: state.Keep.Epoch, Hours: 168}, RetentionHours: 24, Shards: []stream.ShardID{u.id}}
+		u.restoreRetention(168)
+		_, err := g.Coalescer.Do(t.Context(), late)
+		u.must(err)
+		u.expect("after the command of a former leader", u.readStream("s"), u.want)
+	})
+}
+
+func TestPurgedRecordsLeaveASharedSegment(t *testing.T) {
+	t.Parallel()
+	withUndo(t, Config{DataGroups: 1}, func(t *testing.T, u *undoing) {
+		u.create("neighbor", 1)
+		u.must(u.SetRetention(t.Context(), "neighbor", 168, RetentionSet))
+		u.active("neighbor")
+		u.retain(168)
+		u.fill("neighbor", 16)
+		u.fill("s", 1024)
+		u.pass(30 * time.Hour)
+		u.fill("neighbor", 16)
+		u.retain(24)
+		before := u.blockBytes()
+		_, err := u.Undo().PurgeNamed(t.Context(), "s", 0)
+		u.must(err)
+		u.pass(0)
+		if after, left := u.blockBytes(), len(u.readStream("neighbor")); before-after < 1<<20 || left != 2 {
+			t.Errorf("the blocks went from %d to %d bytes, and the other stream has %d of its 2 records", before, after, left)
+		}
+	})
+}
+
+// blockBytes returns the size of all blocks in the store.
+func (m *moving) blockBytes() (bytes int) {
+	it, err := m.cluster.Store().NewIter(nil, nil)
+	m.must(err)
+	for ok := it.First(); ok; ok = it.Next() {
+		if _, err := key.ParseBlock(it.Key()); err == nil {
+			bytes += len(it.Value())
+		}
+	}
+	m.must(it.Close())
+	return bytes
+}
+
 func TestHiddenRecordsLeaveTheDisk(t *testing.T) {
 	t.Parallel()
 	for _, raised := range []bool{false, true} {
@@ -379,13 +433,19 @@ func TestDeletedStreamsStayWithinTheShardLimit(t *testing.T) {
 	t.Parallel()
 	withUndo(t, Config{ShardLimit: 8}, func(_ *testing.T, u *undoing) {
 		const busy = "222222222222/us-east-1/"
+		time.Sleep(time.Minute)
 		u.deleteStream("s")
-		for _, name := range []string{busy + "a", busy + "b", busy + "c"} {
+		for i, name := range []string{busy + "a", busy + "b", busy + "c"} {
 			u.create(name, 3)
+			time.Sleep(time.Duration(i) * time.Second)
 			u.deleteStream(name)
 			time.Sleep(5 * time.Second)
 		}
 		u.wantKept("after ten shards", "s", busy+"b", busy+"c")
+		u.create("temporary", 8)
+		u.deleteStream("temporary")
+		time.Sleep(5 * time.Second)
+		u.wantKept("after a temporary stream in the same account", "s", busy+"b", busy+"c")
 	})
 }
 
@@ -471,4 +531,21 @@ func TestProtectedStreamLosesNothing(t *testing.T) {
 			u.deleteStream("s")
 		})
 	}
+}
+
+func TestCapExpiresWhileABackupHoldsUpThePurge(t *testing.T) {
+	t.Parallel()
+	withUndo(t, Config{}, func(t *testing.T, u *undoing) {
+		u.capAccount(true)
+		u.create("deleted", 1)
+		u.fill("deleted", 64)
+		u.deleteStream("deleted")
+		_, err := u.FreezeStreams(t.Context(), FreezeCall{Token: BackupToken{1}, For: time.Minute})
+		u.must(err)
+		u.fill("s", 4096)
+		u.wantKept("during the backup", "deleted")
+		if records := len(u.readStream("s")); records > 128 {
+			t.Errorf("the stream has %d records, but its cap holds 128", records)
+		}
+	})
 }

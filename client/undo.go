@@ -88,10 +88,10 @@ func (c *Client) RestoreRetention(ctx context.Context, name string) (hours int, 
 	return int(resp.GetRetentionHours()), err
 }
 
-// PurgeStream is DeleteStream without keeping the stream, so it cannot be undone. With strict authentication it needs a
+// DeleteAndPurgeStream is DeleteStream without keeping the stream, so it cannot be undone. With strict authentication it needs a
 // right that the default policy lacks.
-func (c *Client) PurgeStream(ctx context.Context, name string) error {
-	_, err := c.undo().PurgeStream(ctx, &runnelv1.PurgeStreamRequest{Stream: name})
+func (c *Client) DeleteAndPurgeStream(ctx context.Context, name string) error {
+	_, err := c.undo().DeleteAndPurgeStream(ctx, &runnelv1.DeleteAndPurgeStreamRequest{Stream: name})
 	return err
 }
 

@@ -58,7 +58,7 @@ func (s *Service) MaxRecordBytes(ctx context.Context, name string) (int, error) 
 
 // Delete deletes a stream. It purges it if the node can and the caller may, so that the cluster keeps no test data.
 func (s *Service) Delete(ctx context.Context, name string) error {
-	if s.rest.PurgeStream(ctx, name) == nil {
+	if s.rest.DeleteAndPurgeStream(ctx, name) == nil {
 		return nil
 	}
 	return s.rest.DeleteStream(ctx, name)

@@ -149,7 +149,7 @@ func (s *runnelStream) readAll(ctx context.Context) (harness.Tally, error) {
 }
 
 func (s *runnelStream) drop(ctx context.Context) error {
-	if s.Client.PurgeStream(ctx, s.Name) == nil { // a released baseline lacks the call
+	if s.Client.DeleteAndPurgeStream(ctx, s.Name) == nil { // a released baseline lacks the call
 		return s.Client.Close()
 	}
 	return errors.Join(s.Client.DeleteStream(ctx, s.Name), s.Client.Close())

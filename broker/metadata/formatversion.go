@@ -20,7 +20,9 @@ const (
 	VersionJournal = 5 // the journal, one pack per entry and stream, tiering, and queues
 	VersionRepair  = 6 // accepted losses of records, caps on stored bytes and regions, compression, and moves of shards
 
-	VersionStrictAuth = 7 // the requirement of strict authentication, and blocks with dictionaries or the vector codec
+	// The requirement of strict authentication, blocks with dictionaries or the vector codec, marks of SDK calls, undo
+	// and filters.
+	VersionStrictAuth = 7
 )
 
 // Readable returns an error if this binary does not support the format version in use.
@@ -46,6 +48,9 @@ func (m *Machine) CheckVersion(c Command) error {
 func minVersionOf(c Command) uint32 {
 	if create, ok := c.(*CreateStream); ok && create.Settings.Compression != compression.Default {
 		return VersionRepair
+	}
+	if restore, ok := c.(*BeginRestore); ok && restore.Settings.Protected {
+		return VersionStrictAuth
 	}
 	return specOf(c).minVersion
 }

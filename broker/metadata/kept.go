@@ -91,6 +91,8 @@ func (m *Machine) beforeRetention(old *Stream, hours uint32) *Stream {
 			}
 			k.Hours = hours
 		})
+	case kept.Hours > 0:
+		return m.withKept(old, func(*Kept) {}) // the epoch orders this change too
 	}
 	return old.clone()
 }

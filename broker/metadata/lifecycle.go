@@ -134,7 +134,7 @@ func (m *Machine) beginDeletion(c *DeleteStream, mayKeep bool) *stream.Error {
 		return m.cfg.Account.NotActive(c.Name, old.Status)
 	}
 	if old.settings.Protected && !old.Restoring() { // a failed restore deletes its stream
-		return ErrProtected(c.Name, "be deleted")
+		return ProtectedError(c.Name, "be deleted")
 	}
 	if old.settings.Queues > 0 {
 		return m.cfg.Account.hasQueues(old.Name, old.settings.Queues)
@@ -204,7 +204,7 @@ func (m *Machine) setRetention(c *SetRetention, answer *any) *stream.Error {
 	case c.Hours < old.RetentionHours && !c.MayDecrease:
 		return m.reject(c.Name).RetentionShrinks(c.Hours, old.RetentionHours)
 	case c.Hours < old.RetentionHours && old.settings.Protected:
-		return ErrProtected(c.Name, "get a shorter retention")
+		return ProtectedError(c.Name, "get a shorter retention")
 	case c.Hours > old.RetentionHours && !c.MayIncrease:
 		return m.reject(c.Name).RetentionGrows(c.Hours, old.RetentionHours)
 	case c.Hours == old.RetentionHours:

@@ -47,8 +47,8 @@ func (m *Machine) setProtection(c *SetProtection) *stream.Error {
 	return nil
 }
 
-// ErrProtected returns the error for a change that a stream's protection prevents. what completes "it cannot".
-func ErrProtected(name, what string) *stream.Error {
+// ProtectedError returns the error for a change that a stream's protection prevents. what completes "it cannot".
+func ProtectedError(name, what string) *stream.Error {
 	return stream.Errorf(stream.CodeInvalidArgument,
 		`Stream %s is protected, so it cannot %s. To remove the protection, run "runnel stream unprotect %s".`, name, what, name)
 }

@@ -86,7 +86,7 @@ func decodeBody(r *reader, k kind) Command {
 	case kindAppendMarks:
 		return decodeAppendMarks(r)
 	case kindKeep:
-		return KeepShards{shardstate.ReadKeepChange(r.Reader), r.shards()}
+		return KeepShards{shardstate.ReadKeepChange(r.Reader), r.Uint32(), r.shards()}
 	case kindSetRole:
 		return SetRole{shardstate.ReadRoleChange(r.Reader), r.shards()}
 	case kindPrepare:

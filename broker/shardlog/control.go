@@ -84,15 +84,19 @@ func (m *Machine) setRetention(c SetRetention) Answer {
 		if s == nil {
 			return answer
 		}
-		if s.RetentionHours != c.Hours {
-			s.FloorMs = max(0, s.HorizonMs(m.state.timeMs))
-			s.Mirror = s.Mirror.WithFloor(m.state.timeMs, s.RetentionMs())
-			s.RetentionHours = c.Hours
-			m.batch.retention = true
-			m.touch(s)
-		}
+		m.changeRetention(s, c.Hours)
 		return ShardAnswer{State: s.state()}
 	})
+}
+
+func (m *Machine) changeRetention(s *shard, hours uint32) {
+	if s.RetentionHours != hours {
+		s.FloorMs = max(0, s.HorizonMs(m.state.timeMs))
+		s.Mirror = s.Mirror.WithFloor(m.state.timeMs, s.RetentionMs())
+		s.RetentionHours = hours
+		m.batch.retention = true
+		m.touch(s)
+	}
 }
 
 func (m *Machine) setSealing(c SetSealing) Answer {

@@ -10,13 +10,16 @@ import (
 // Unknown shards are answered without an error.
 type KeepShards struct {
 	Change shardstate.KeepChange
-	Shards []stream.ShardID
+	// RetentionHours, unless it is 0, becomes the retention of the shards that have no newer change. Unlike SetRetention,
+	// a late command then cannot repeat a cut that has been undone.
+	RetentionHours uint32
+	Shards         []stream.ShardID
 }
 
 func (KeepShards) kind() kind { return kindKeep }
 
 func (c KeepShards) encode(dst []byte) []byte {
-	return putShards(shardstate.PutKeepChange(dst, c.Change), c.Shards)
+	return putShards(putUint(shardstate.PutKeepChange(dst, c.Change), c.RetentionHours), c.Shards)
 }
 
 func (c KeepShards) apply(m *Machine, _ *storage.Batch) (any, error) {
@@ -28,6 +31,9 @@ func (c KeepShards) apply(m *Machine, _ *storage.Batch) (any, error) {
 		if c.Change.Apply(&s.ShardLife, m.state.timeMs) {
 			m.batch.retention = true
 			m.touch(s)
+		}
+		if c.RetentionHours != 0 && s.Keep != nil && s.Keep.Epoch == c.Change.Epoch {
+			m.changeRetention(s, c.RetentionHours)
 		}
 		return ShardAnswer{State: s.state()}
 	}), nil

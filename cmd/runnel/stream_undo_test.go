@@ -5,12 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/stream"
 )
 
 func TestStreamUndo(t *testing.T) {
 	t.Parallel()
-	startDev(t, t.TempDir())
+	dev := startDev(t, t.TempDir())
 	run := func(command string) outcome { return call(t, "", strings.Fields(command)...) }
 	shows := func(command, want string) {
 		t.Helper()
@@ -23,6 +25,21 @@ func TestStreamUndo(t *testing.T) {
 	shows("stream create s --retention 48h", "ACTIVE")
 	must(t, "first\n", "put", "s", "--partition-key", "k")
 	shows("stream delete s", `to undo this before \S+, run "runnel stream undelete s"`)
+	c, err := client.New(dev.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = c.Close() }()
+	for _, name := range []string{"", "no spaces"} { // no policy is checked here, so only the handlers can reject them
+		_, purge := c.PurgeKept(t.Context(), name, 0)
+		_, undelete := c.UndeleteStream(t.Context(), name, client.UndeleteOptions{})
+		for _, err := range []error{purge, undelete, c.DeleteAndPurgeStream(t.Context(), name)} {
+			if stream.CodeOf(err) != stream.CodeValidation {
+				t.Errorf("the name %q: %v", name, err)
+			}
+		}
+	}
+	shows("stream delete s --purge --if-exists", "still kept")
 	shows("stream create s", "ACTIVE")
 	if o := run("stream undelete s"); o.code == cli.ExitOK || !strings.Contains(o.err, "another stream is named s") {
 		t.Errorf("an undelete of a name that is taken: %+v", o)

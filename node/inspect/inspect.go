@@ -130,6 +130,9 @@ func (in *inspection) metadata() error {
 			ID: s.ID, Name: s.Name, Status: fmt.Sprint(s.Status), RetentionHours: s.RetentionHours, Shards: len(s.Shards()),
 		})
 	}
+	for _, s := range m.Deleted() {
+		in.names[s.ID] = s.Name + " (deleted, kept for undo)"
+	}
 	for id := uint32(1); id <= m.Founded(); id++ {
 		k, err := in.kinds.ByID(id, m.GroupKind(id))
 		if err != nil {

@@ -64,7 +64,7 @@ func TestRecoveredClusterInheritsEvictedObjects(t *testing.T) {
 				t.Errorf("read %v, want %v", got, want)
 			}
 			testenv.EventuallyNoError(t, "the inherited object is deleted", func() error {
-				err := b.DeleteStream(ctx, "s", false)
+				err := b.Undo().DeleteAtOnce(ctx, "s")
 				if _, gone := os.Stat(evicted[0]); gone == nil {
 					return errors.Join(err, fmt.Errorf("the inherited object %s is left", evicted[0]))
 				}

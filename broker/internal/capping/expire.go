@@ -43,9 +43,10 @@ func (svc *Service) freeSpace(ctx context.Context, rounds <-chan round) {
 			if !svc.cluster.LeadsMetadata() {
 				break
 			}
+			// The totals count only live records, so a purge that has failed would have saved none of them.
 			err := svc.purgeKept(ctx, r, l)
-			if err == nil && l.expire && r.totals[l.subject].Bytes > l.bytes {
-				err = svc.expireOldest(ctx, r, l, readers())
+			if l.expire && r.totals[l.subject].Bytes > l.bytes {
+				err = errors.Join(err, svc.expireOldest(ctx, r, l, readers()))
 			}
 			errs = append(errs, err)
 		}

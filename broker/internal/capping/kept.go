@@ -2,6 +2,7 @@ package capping
 
 import (
 	"context"
+	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/stream"
@@ -56,4 +57,13 @@ func (svc *Service) purgeKept(ctx context.Context, r round, l limit) error {
 func (svc *Service) protected(name string) bool {
 	s, ok := svc.meta.Stream(name)
 	return ok && s.Settings().Protected
+}
+
+// reclaimPurgedFor is for how long a stream is measured after a purge. That outlasts an outage or a pause in expiry.
+const reclaimPurgedFor = 24 * time.Hour
+
+// recentlyPurged reports whether a live stream may have purged records in segments that other streams still need.
+func recentlyPurged(s *metadata.Stream, nowMs int64) bool {
+	kept := &s.Settings().Kept // its epoch is the time of its last change
+	return kept.Epoch != 0 && kept.Hours == 0 && nowMs-kept.Epoch < reclaimPurgedFor.Milliseconds()
 }

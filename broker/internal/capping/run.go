@@ -65,12 +65,12 @@ func (svc *Service) measureSoon() {
 
 // newRound lists what is capped now.
 func (svc *Service) newRound() round {
-	set := svc.Current()
+	set, nowMs := svc.Current(), svc.cluster.NowMs()
 	r := round{members: map[subject][]*metadata.Stream{}, totals: map[subject]meter.Size{}, kept: map[subject][]*metadata.Stream{}}
 	for s := range svc.meta.All {
 		limits := svc.limitsOf(set, s)
-		// Video can expire long before the rest of its segment, and only measured streams are reclaimed.
-		if len(limits) > 0 || logstore.IsVideo(s.Name) {
+		// Video and purged records expire long before the rest of their segments, and only measured streams are reclaimed.
+		if len(limits) > 0 || logstore.IsVideo(s.Name) || recentlyPurged(s, nowMs) {
 			r.streams = append(r.streams, s)
 		}
 		for _, l := range limits {

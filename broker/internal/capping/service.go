@@ -104,7 +104,7 @@ func (svc *Service) SetStream(ctx context.Context, name string, edit func(*caps.
 		}
 		expired := set.Streams[name].Expire
 		if c, err = editCap(set.Streams, name, edit); c.Expire && !expired && svc.protected(name) {
-			return metadata.ErrProtected(name, "get a cap that expires records")
+			return metadata.ProtectedError(name, "get a cap that expires records")
 		}
 		return err
 	})

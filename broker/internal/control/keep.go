@@ -9,15 +9,20 @@ import (
 	"github.com/runnel-io/runnel/internal/lib/fault"
 )
 
-// sendKeep sends what a stream keeps to the groups of some of its shards.
-func (svc *Service) sendKeep(ctx context.Context, s *metadata.Stream, shards []*metadata.Shard) error {
+// keepChange returns what the shards of a stream with an operation must keep.
+func keepChange(s *metadata.Stream) shardstate.KeepChange {
 	kept := &s.Settings().Kept
 	change := shardstate.KeepChange{Epoch: kept.Epoch, Hidden: kept.DeletedMs != 0, Hours: kept.Hours}
 	if s.Op.Kind == metadata.OpKeep && s.Op.Hours != 0 {
 		change.Hours, change.Restore = 0, true
 	}
+	return change
+}
+
+// sendKeep sends what a stream keeps to the groups of some of its shards.
+func (svc *Service) sendKeep(ctx context.Context, s *metadata.Stream, shards []*metadata.Shard) error {
 	_, err := svc.each(ctx, shards, func(shards []*metadata.Shard) shardlog.Command {
-		return shardlog.KeepShards{Change: change, Shards: shardIDs(shards)}
+		return shardlog.KeepShards{Change: keepChange(s), Shards: shardIDs(shards)}
 	})
 	return err
 }

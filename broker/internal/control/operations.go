@@ -148,12 +148,10 @@ func (svc *Service) finishDeletion(ctx context.Context, s *metadata.Stream) (err
 // changeRetention updates the data groups before the metadata, because the request returns once the
 // metadata has the change.
 func (svc *Service) changeRetention(ctx context.Context, s *metadata.Stream) error {
-	if s.Settings().Kept.Hours > 0 { // first, so that the shorter retention removes nothing
-		if err := svc.sendKeep(ctx, s, inAllGroups(s.Shards())); err != nil {
-			return err
-		}
-	}
 	_, err := svc.each(ctx, inAllGroups(s.Shards()), func(shards []*metadata.Shard) shardlog.Command {
+		if s.Settings().Kept.Hours > 0 {
+			return shardlog.KeepShards{Change: keepChange(s), RetentionHours: s.Op.Hours, Shards: shardIDs(shards)}
+		}
 		return shardlog.SetRetention{Shards: shardIDs(shards), Hours: s.Op.Hours}
 	})
 	if err != nil {

@@ -34,6 +34,11 @@ func (svc *Service) Begin(ctx context.Context, name string, definition []byte) (
 	if err := svc.cluster.RequireVersion(ctx, metadata.VersionRepair, "restoring a stream"); err != nil {
 		return Begun{}, err
 	}
+	if c.Settings.Protected {
+		if err := svc.cluster.RequireVersion(ctx, metadata.VersionStrictAuth, "restoring a protected stream"); err != nil {
+			return Begun{}, err
+		}
+	}
 	id, err := cluster.AtLeader(ctx, svc.cluster, raftlog.MetadataGroup, callBegin, definition)
 	if err != nil {
 		return Begun{}, err

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -117,7 +118,8 @@ func (svc *Service) overdue() []*metadata.Stream {
 }
 
 // surplus returns deleted streams without which the rest are within maxShards. Their shards do not count against the
-// shard limit, but take as much memory on every node. The account that has the most gives up its oldest first.
+// shard limit, but take as much memory on every node. The account that has the most gives up those first
+// that had the shortest lives, so that the temporary streams of tests do not push out one that matters.
 func (svc *Service) surplus() (streams []*metadata.Stream) {
 	if len(svc.meta.Deleted()) == 0 {
 		return nil
@@ -127,6 +129,7 @@ func (svc *Service) surplus() (streams []*metadata.Stream) {
 		return realm.Account
 	}
 	deleted := slices.DeleteFunc(svc.Streams(), func(s *metadata.Stream) bool { return s.Status != metadata.Deleting })
+	slices.SortStableFunc(deleted, func(a, b *metadata.Stream) int { return cmp.Compare(sinceMs(a)-a.CreatedMs, sinceMs(b)-b.CreatedMs) })
 	shards, total := map[string]int{}, 0
 	for _, s := range deleted {
 		shards[accountOf(s)] += len(s.OpenShards())

@@ -140,7 +140,7 @@ func (svc *Service) Undelete(ctx context.Context, name string, id stream.StreamI
 	case err != nil:
 		return was, err
 	case len(all) == 0 && exists && live.Status == metadata.Deleting:
-		return was, stream.Errorf(stream.CodeInUse, "stream %s is still being deleted; retry when it is gone", name)
+		return was, errStillDeleting(name)
 	case len(all) == 0:
 		return was, svc.errNothingKept("no deleted stream", name, id)
 	case len(all) > 1:
@@ -159,6 +159,10 @@ func (svc *Service) Undelete(ctx context.Context, name string, id stream.StreamI
 // ServiceReaders returns the triggers and applications that read streams, perhaps together with an error.
 func (svc *Service) ServiceReaders(ctx context.Context) ([]caps.Reader, error) {
 	return svc.readers.ListServices(ctx)
+}
+
+func errStillDeleting(name string) error {
+	return stream.Errorf(stream.CodeInUse, "stream %s is still being deleted; retry when it is gone", name)
 }
 
 func (svc *Service) errNothingKept(what, name string, id stream.StreamID) error {
@@ -201,8 +205,13 @@ func (svc *Service) RestoreRetention(ctx context.Context, name string) (hours in
 // PurgeNamed purges what is kept under a name, or only that of one stream ID. It returns what it has purged.
 func (svc *Service) PurgeNamed(ctx context.Context, name string, id stream.StreamID) (purged []kept.Data, err error) {
 	all, err := svc.named(ctx, name, id)
-	if err == nil && len(all) == 0 {
-		err = svc.errNothingKept("nothing", name, id)
+	switch live, exists := svc.meta.Stream(name); {
+	case err != nil:
+		return nil, err
+	case exists && live.Status == metadata.Deleting && (id == 0 || id == live.ID):
+		return nil, errStillDeleting(name)
+	case len(all) == 0:
+		return nil, svc.errNothingKept("nothing", name, id)
 	}
 	for _, s := range all {
 		if err := svc.Purge(ctx, s, "a user asked for it"); err != nil {
@@ -210,5 +219,5 @@ func (svc *Service) PurgeNamed(ctx context.Context, name string, id stream.Strea
 		}
 		purged = append(purged, svc.describe(s))
 	}
-	return purged, err
+	return purged, nil
 }

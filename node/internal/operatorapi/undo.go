@@ -41,16 +41,16 @@ func RegisterUndo(r *service.Registry, b *broker.Broker, home stream.Realm, stri
 		return "kinesis:ListStreams"
 	}
 	runnelv1.RegisterUndoServiceServer(r.GRPC(grpcapi.Rules{
-		runnelv1.UndoService_ListKept_FullMethodName:         grpcapi.Allow(listed, "").WithAction(listAction).Unaudited(), // the console polls it
-		runnelv1.UndoService_UndeleteStream_FullMethodName:   grpcapi.Allow(s.resource, "runnel:UndeleteStream"),
-		runnelv1.UndoService_UndeleteStreamAs_FullMethodName: grpcapi.ForOperators("runnel:UndeleteStreamAs"),
-		runnelv1.UndoService_RestoreRetention_FullMethodName: grpcapi.Allow(s.resource, "runnel:RestoreRetention"),
-		runnelv1.UndoService_PurgeStream_FullMethodName:      grpcapi.Allow(s.resource, "runnel:PurgeStream"),
-		runnelv1.UndoService_PurgeKept_FullMethodName:        grpcapi.Allow(s.resource, "runnel:PurgeStream"),
-		runnelv1.UndoService_ProtectStream_FullMethodName:    grpcapi.Allow(byStream[streamRequest](home), "kinesis:ProtectStream"),
-		runnelv1.UndoService_UnprotectStream_FullMethodName:  grpcapi.Allow(s.resource, "runnel:UnprotectStream"),
-		runnelv1.UndoService_GetUndoPeriod_FullMethodName:    grpcapi.ForOperators("runnel:GetClusterStatus"),
-		runnelv1.UndoService_SetUndoPeriod_FullMethodName:    grpcapi.ForOperators("runnel:SetUndoPeriod"),
+		runnelv1.UndoService_ListKept_FullMethodName:             grpcapi.Allow(listed, "").WithAction(listAction).Unaudited(), // the console polls it
+		runnelv1.UndoService_UndeleteStream_FullMethodName:       grpcapi.Allow(s.resource, "runnel:UndeleteStream"),
+		runnelv1.UndoService_UndeleteStreamAs_FullMethodName:     grpcapi.ForOperators("runnel:UndeleteStreamAs"),
+		runnelv1.UndoService_RestoreRetention_FullMethodName:     grpcapi.Allow(s.resource, "runnel:RestoreRetention"),
+		runnelv1.UndoService_DeleteAndPurgeStream_FullMethodName: grpcapi.Allow(s.resource, "runnel:PurgeStream"),
+		runnelv1.UndoService_PurgeKept_FullMethodName:            grpcapi.Allow(s.resource, "runnel:PurgeStream"),
+		runnelv1.UndoService_ProtectStream_FullMethodName:        grpcapi.Allow(byStream[streamRequest](home), "kinesis:ProtectStream"),
+		runnelv1.UndoService_UnprotectStream_FullMethodName:      grpcapi.Allow(s.resource, "runnel:UnprotectStream"),
+		runnelv1.UndoService_GetUndoPeriod_FullMethodName:        grpcapi.ForOperators("runnel:GetClusterStatus"),
+		runnelv1.UndoService_SetUndoPeriod_FullMethodName:        grpcapi.ForOperators("runnel:SetUndoPeriod"),
 	}), s)
 }
 
@@ -68,9 +68,13 @@ func checkStreamName(name string) error {
 	return stream.CheckFullName(name)
 }
 
-// name returns the stream of a request as the metadata spells it.
-func (s *undoServer) name(req streamRequest) string {
-	return s.home.Full(s.home.Split(req.GetStream()))
+// onStream calls do with the stream of a request as the metadata spells it, and returns a gRPC status. It checks the
+// name, because a rule's check counts only in strict mode, and an empty name would select all streams.
+func (s *undoServer) onStream(req streamRequest, do func(name string) error) error {
+	if err := checkStreamName(req.GetStream()); err != nil {
+		return wire.Status(err)
+	}
+	return wire.Status(do(s.home.Full(s.home.Split(req.GetStream()))))
 }
 
 func keptMessage(d kept.Data) *runnelv1.KeptData {
@@ -81,71 +85,83 @@ func keptMessage(d kept.Data) *runnelv1.KeptData {
 }
 
 func (s *undoServer) ListKept(ctx context.Context, req *runnelv1.ListKeptRequest) (*runnelv1.ListKeptResponse, error) {
-	name := req.GetStream()
-	if name != "" {
-		name = s.name(req)
-	}
-	all, err := s.broker.Undo().List(ctx, name)
-	resp := &runnelv1.ListKeptResponse{PeriodMs: s.broker.Cluster().Metadata().Topology().UndoPeriodMs()}
-	for _, d := range all {
-		if grpcapi.Authorize(ctx, describeStream, s.home.ARN(d.Name)) == nil {
-			resp.Kept = append(resp.Kept, keptMessage(d))
+	resp := &runnelv1.ListKeptResponse{}
+	list := func(name string) error {
+		all, err := s.broker.Undo().List(ctx, name)
+		resp.PeriodMs = s.broker.Cluster().Metadata().Topology().UndoPeriodMs()
+		for _, d := range all {
+			if grpcapi.Authorize(ctx, describeStream, s.home.ARN(d.Name)) == nil {
+				resp.Kept = append(resp.Kept, keptMessage(d))
+			}
 		}
+		return err
 	}
-	return resp, wire.Status(err)
+	if req.GetStream() == "" {
+		return resp, wire.Status(list(""))
+	}
+	return resp, s.onStream(req, list)
 }
 
 func (s *undoServer) UndeleteStream(ctx context.Context, req *runnelv1.UndeleteStreamRequest) (*runnelv1.UndeleteStreamResponse, error) {
-	return s.undelete(ctx, s.name(req), req.GetStreamId(), s.name(req))
+	resp := &runnelv1.UndeleteStreamResponse{}
+	return resp, s.onStream(req, func(name string) error { return s.undelete(ctx, resp, name, req.GetStreamId(), name) })
 }
 
 func (s *undoServer) UndeleteStreamAs(ctx context.Context, req *runnelv1.UndeleteStreamAsRequest) (*runnelv1.UndeleteStreamAsResponse, error) {
-	for _, name := range []string{req.GetStream(), req.GetNewName()} {
-		if err := checkStreamName(name); err != nil {
-			return nil, wire.Status(err)
+	resp := &runnelv1.UndeleteStreamAsResponse{Result: &runnelv1.UndeleteStreamResponse{}}
+	return resp, s.onStream(req, func(name string) error {
+		if err := checkStreamName(req.GetNewName()); err != nil {
+			return err
 		}
-	}
-	grpcapi.AuditAs(ctx, fmt.Sprintf("%s as=%s", s.home.ARN(req.GetStream()), req.GetNewName()))
-	result, err := s.undelete(ctx, s.name(req), req.GetStreamId(), s.home.Full(s.home.Split(req.GetNewName())))
-	return &runnelv1.UndeleteStreamAsResponse{Result: result}, err
+		grpcapi.AuditAs(ctx, fmt.Sprintf("%s as=%s", s.home.ARN(name), req.GetNewName()))
+		return s.undelete(ctx, resp.GetResult(), name, req.GetStreamId(), s.home.Full(s.home.Split(req.GetNewName())))
+	})
 }
 
-func (s *undoServer) undelete(ctx context.Context, name string, id uint64, newName string) (*runnelv1.UndeleteStreamResponse, error) {
+func (s *undoServer) undelete(ctx context.Context, resp *runnelv1.UndeleteStreamResponse, name string, id uint64, newName string) error {
 	was, err := s.broker.Undo().Undelete(ctx, name, stream.StreamID(id), newName)
 	if err != nil {
-		return nil, wire.Status(err)
+		return err
 	}
-	resp := &runnelv1.UndeleteStreamResponse{}
 	if resp.Readers, err = s.formerReaders(ctx, was, newName); err != nil {
 		resp.Incomplete = wire.FromError(err).GetMessage()
 	}
-	return resp, nil
+	return nil
 }
 
 func (s *undoServer) RestoreRetention(ctx context.Context, req *runnelv1.RestoreRetentionRequest) (*runnelv1.RestoreRetentionResponse, error) {
-	hours, err := s.broker.Undo().RestoreRetention(ctx, s.name(req))
-	return &runnelv1.RestoreRetentionResponse{RetentionHours: uint32(hours)}, wire.Status(err)
+	resp := &runnelv1.RestoreRetentionResponse{}
+	return resp, s.onStream(req, func(name string) error {
+		hours, err := s.broker.Undo().RestoreRetention(ctx, name)
+		resp.RetentionHours = uint32(hours)
+		return err
+	})
 }
 
-func (s *undoServer) PurgeStream(ctx context.Context, req *runnelv1.PurgeStreamRequest) (*runnelv1.PurgeStreamResponse, error) {
-	err := grpcapi.Authorize(ctx, "kinesis:DeleteStream", s.home.ARN(req.GetStream()))
-	if err == nil {
-		err = s.broker.Undo().DeleteAtOnce(ctx, s.name(req))
-	}
-	return &runnelv1.PurgeStreamResponse{}, wire.Status(err)
+func (s *undoServer) DeleteAndPurgeStream(ctx context.Context, req *runnelv1.DeleteAndPurgeStreamRequest) (*runnelv1.DeleteAndPurgeStreamResponse, error) {
+	return &runnelv1.DeleteAndPurgeStreamResponse{}, s.onStream(req, func(name string) error {
+		if err := grpcapi.Authorize(ctx, "kinesis:DeleteStream", s.home.ARN(name)); err != nil {
+			return err
+		}
+		return s.broker.Undo().DeleteAtOnce(ctx, name)
+	})
 }
 
 func (s *undoServer) PurgeKept(ctx context.Context, req *runnelv1.PurgeKeptRequest) (*runnelv1.PurgeKeptResponse, error) {
-	purged, err := s.broker.Undo().PurgeNamed(ctx, s.name(req), stream.StreamID(req.GetStreamId()))
-	return &runnelv1.PurgeKeptResponse{Purged: lists.Map(purged, keptMessage)}, wire.Status(err)
+	resp := &runnelv1.PurgeKeptResponse{}
+	return resp, s.onStream(req, func(name string) error {
+		purged, err := s.broker.Undo().PurgeNamed(ctx, name, stream.StreamID(req.GetStreamId()))
+		resp.Purged = lists.Map(purged, keptMessage)
+		return err
+	})
 }
 
 func (s *undoServer) ProtectStream(ctx context.Context, req *runnelv1.ProtectStreamRequest) (*runnelv1.ProtectStreamResponse, error) {
-	return &runnelv1.ProtectStreamResponse{}, wire.Status(s.broker.Undo().Protect(ctx, s.name(req), true))
+	return &runnelv1.ProtectStreamResponse{}, s.onStream(req, func(name string) error { return s.broker.Undo().Protect(ctx, name, true) })
 }
 
 func (s *undoServer) UnprotectStream(ctx context.Context, req *runnelv1.UnprotectStreamRequest) (*runnelv1.UnprotectStreamResponse, error) {
-	return &runnelv1.UnprotectStreamResponse{}, wire.Status(s.broker.Undo().Protect(ctx, s.name(req), false))
+	return &runnelv1.UnprotectStreamResponse{}, s.onStream(req, func(name string) error { return s.broker.Undo().Protect(ctx, name, false) })
 }
 
 func (s *undoServer) GetUndoPeriod(ctx context.Context, _ *runnelv1.GetUndoPeriodRequest) (*runnelv1.GetUndoPeriodResponse, error) {

@@ -579,27 +579,27 @@ func (x *RestoreRetentionResponse) GetRetentionHours() uint32 {
 	return 0
 }
 
-type PurgeStreamRequest struct {
+type DeleteAndPurgeStreamRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Stream        string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *PurgeStreamRequest) Reset() {
-	*x = PurgeStreamRequest{}
+func (x *DeleteAndPurgeStreamRequest) Reset() {
+	*x = DeleteAndPurgeStreamRequest{}
 	mi := &file_runnel_v1_undo_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *PurgeStreamRequest) String() string {
+func (x *DeleteAndPurgeStreamRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*PurgeStreamRequest) ProtoMessage() {}
+func (*DeleteAndPurgeStreamRequest) ProtoMessage() {}
 
-func (x *PurgeStreamRequest) ProtoReflect() protoreflect.Message {
+func (x *DeleteAndPurgeStreamRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_runnel_v1_undo_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -611,38 +611,38 @@ func (x *PurgeStreamRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use PurgeStreamRequest.ProtoReflect.Descriptor instead.
-func (*PurgeStreamRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use DeleteAndPurgeStreamRequest.ProtoReflect.Descriptor instead.
+func (*DeleteAndPurgeStreamRequest) Descriptor() ([]byte, []int) {
 	return file_runnel_v1_undo_proto_rawDescGZIP(), []int{10}
 }
 
-func (x *PurgeStreamRequest) GetStream() string {
+func (x *DeleteAndPurgeStreamRequest) GetStream() string {
 	if x != nil {
 		return x.Stream
 	}
 	return ""
 }
 
-type PurgeStreamResponse struct {
+type DeleteAndPurgeStreamResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *PurgeStreamResponse) Reset() {
-	*x = PurgeStreamResponse{}
+func (x *DeleteAndPurgeStreamResponse) Reset() {
+	*x = DeleteAndPurgeStreamResponse{}
 	mi := &file_runnel_v1_undo_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *PurgeStreamResponse) String() string {
+func (x *DeleteAndPurgeStreamResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*PurgeStreamResponse) ProtoMessage() {}
+func (*DeleteAndPurgeStreamResponse) ProtoMessage() {}
 
-func (x *PurgeStreamResponse) ProtoReflect() protoreflect.Message {
+func (x *DeleteAndPurgeStreamResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_runnel_v1_undo_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -654,8 +654,8 @@ func (x *PurgeStreamResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use PurgeStreamResponse.ProtoReflect.Descriptor instead.
-func (*PurgeStreamResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use DeleteAndPurgeStreamResponse.ProtoReflect.Descriptor instead.
+func (*DeleteAndPurgeStreamResponse) Descriptor() ([]byte, []int) {
 	return file_runnel_v1_undo_proto_rawDescGZIP(), []int{11}
 }
 
@@ -1118,10 +1118,10 @@ const file_runnel_v1_undo_proto_rawDesc = "" +
 	"\x17RestoreRetentionRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\"C\n" +
 	"\x18RestoreRetentionResponse\x12'\n" +
-	"\x0fretention_hours\x18\x01 \x01(\rR\x0eretentionHours\",\n" +
-	"\x12PurgeStreamRequest\x12\x16\n" +
-	"\x06stream\x18\x01 \x01(\tR\x06stream\"\x15\n" +
-	"\x13PurgeStreamResponse\"G\n" +
+	"\x0fretention_hours\x18\x01 \x01(\rR\x0eretentionHours\"5\n" +
+	"\x1bDeleteAndPurgeStreamRequest\x12\x16\n" +
+	"\x06stream\x18\x01 \x01(\tR\x06stream\"\x1e\n" +
+	"\x1cDeleteAndPurgeStreamResponse\"G\n" +
 	"\x10PurgeKeptRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1b\n" +
 	"\tstream_id\x18\x02 \x01(\x04R\bstreamId\"@\n" +
@@ -1138,13 +1138,13 @@ const file_runnel_v1_undo_proto_rawDesc = "" +
 	"\tperiod_ms\x18\x01 \x01(\x03R\bperiodMs\"3\n" +
 	"\x14SetUndoPeriodRequest\x12\x1b\n" +
 	"\tperiod_ms\x18\x01 \x01(\x03R\bperiodMs\"\x17\n" +
-	"\x15SetUndoPeriodResponse2\xcf\x06\n" +
+	"\x15SetUndoPeriodResponse2\xea\x06\n" +
 	"\vUndoService\x12C\n" +
 	"\bListKept\x12\x1a.runnel.v1.ListKeptRequest\x1a\x1b.runnel.v1.ListKeptResponse\x12U\n" +
 	"\x0eUndeleteStream\x12 .runnel.v1.UndeleteStreamRequest\x1a!.runnel.v1.UndeleteStreamResponse\x12[\n" +
 	"\x10UndeleteStreamAs\x12\".runnel.v1.UndeleteStreamAsRequest\x1a#.runnel.v1.UndeleteStreamAsResponse\x12[\n" +
-	"\x10RestoreRetention\x12\".runnel.v1.RestoreRetentionRequest\x1a#.runnel.v1.RestoreRetentionResponse\x12L\n" +
-	"\vPurgeStream\x12\x1d.runnel.v1.PurgeStreamRequest\x1a\x1e.runnel.v1.PurgeStreamResponse\x12F\n" +
+	"\x10RestoreRetention\x12\".runnel.v1.RestoreRetentionRequest\x1a#.runnel.v1.RestoreRetentionResponse\x12g\n" +
+	"\x14DeleteAndPurgeStream\x12&.runnel.v1.DeleteAndPurgeStreamRequest\x1a'.runnel.v1.DeleteAndPurgeStreamResponse\x12F\n" +
 	"\tPurgeKept\x12\x1b.runnel.v1.PurgeKeptRequest\x1a\x1c.runnel.v1.PurgeKeptResponse\x12R\n" +
 	"\rProtectStream\x12\x1f.runnel.v1.ProtectStreamRequest\x1a .runnel.v1.ProtectStreamResponse\x12X\n" +
 	"\x0fUnprotectStream\x12!.runnel.v1.UnprotectStreamRequest\x1a\".runnel.v1.UnprotectStreamResponse\x12R\n" +
@@ -1167,28 +1167,28 @@ func file_runnel_v1_undo_proto_rawDescGZIP() []byte {
 
 var file_runnel_v1_undo_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_runnel_v1_undo_proto_goTypes = []any{
-	(*KeptData)(nil),                 // 0: runnel.v1.KeptData
-	(*ListKeptRequest)(nil),          // 1: runnel.v1.ListKeptRequest
-	(*ListKeptResponse)(nil),         // 2: runnel.v1.ListKeptResponse
-	(*UndeleteStreamRequest)(nil),    // 3: runnel.v1.UndeleteStreamRequest
-	(*UndeleteStreamResponse)(nil),   // 4: runnel.v1.UndeleteStreamResponse
-	(*FormerReader)(nil),             // 5: runnel.v1.FormerReader
-	(*UndeleteStreamAsRequest)(nil),  // 6: runnel.v1.UndeleteStreamAsRequest
-	(*UndeleteStreamAsResponse)(nil), // 7: runnel.v1.UndeleteStreamAsResponse
-	(*RestoreRetentionRequest)(nil),  // 8: runnel.v1.RestoreRetentionRequest
-	(*RestoreRetentionResponse)(nil), // 9: runnel.v1.RestoreRetentionResponse
-	(*PurgeStreamRequest)(nil),       // 10: runnel.v1.PurgeStreamRequest
-	(*PurgeStreamResponse)(nil),      // 11: runnel.v1.PurgeStreamResponse
-	(*PurgeKeptRequest)(nil),         // 12: runnel.v1.PurgeKeptRequest
-	(*PurgeKeptResponse)(nil),        // 13: runnel.v1.PurgeKeptResponse
-	(*ProtectStreamRequest)(nil),     // 14: runnel.v1.ProtectStreamRequest
-	(*ProtectStreamResponse)(nil),    // 15: runnel.v1.ProtectStreamResponse
-	(*UnprotectStreamRequest)(nil),   // 16: runnel.v1.UnprotectStreamRequest
-	(*UnprotectStreamResponse)(nil),  // 17: runnel.v1.UnprotectStreamResponse
-	(*GetUndoPeriodRequest)(nil),     // 18: runnel.v1.GetUndoPeriodRequest
-	(*GetUndoPeriodResponse)(nil),    // 19: runnel.v1.GetUndoPeriodResponse
-	(*SetUndoPeriodRequest)(nil),     // 20: runnel.v1.SetUndoPeriodRequest
-	(*SetUndoPeriodResponse)(nil),    // 21: runnel.v1.SetUndoPeriodResponse
+	(*KeptData)(nil),                     // 0: runnel.v1.KeptData
+	(*ListKeptRequest)(nil),              // 1: runnel.v1.ListKeptRequest
+	(*ListKeptResponse)(nil),             // 2: runnel.v1.ListKeptResponse
+	(*UndeleteStreamRequest)(nil),        // 3: runnel.v1.UndeleteStreamRequest
+	(*UndeleteStreamResponse)(nil),       // 4: runnel.v1.UndeleteStreamResponse
+	(*FormerReader)(nil),                 // 5: runnel.v1.FormerReader
+	(*UndeleteStreamAsRequest)(nil),      // 6: runnel.v1.UndeleteStreamAsRequest
+	(*UndeleteStreamAsResponse)(nil),     // 7: runnel.v1.UndeleteStreamAsResponse
+	(*RestoreRetentionRequest)(nil),      // 8: runnel.v1.RestoreRetentionRequest
+	(*RestoreRetentionResponse)(nil),     // 9: runnel.v1.RestoreRetentionResponse
+	(*DeleteAndPurgeStreamRequest)(nil),  // 10: runnel.v1.DeleteAndPurgeStreamRequest
+	(*DeleteAndPurgeStreamResponse)(nil), // 11: runnel.v1.DeleteAndPurgeStreamResponse
+	(*PurgeKeptRequest)(nil),             // 12: runnel.v1.PurgeKeptRequest
+	(*PurgeKeptResponse)(nil),            // 13: runnel.v1.PurgeKeptResponse
+	(*ProtectStreamRequest)(nil),         // 14: runnel.v1.ProtectStreamRequest
+	(*ProtectStreamResponse)(nil),        // 15: runnel.v1.ProtectStreamResponse
+	(*UnprotectStreamRequest)(nil),       // 16: runnel.v1.UnprotectStreamRequest
+	(*UnprotectStreamResponse)(nil),      // 17: runnel.v1.UnprotectStreamResponse
+	(*GetUndoPeriodRequest)(nil),         // 18: runnel.v1.GetUndoPeriodRequest
+	(*GetUndoPeriodResponse)(nil),        // 19: runnel.v1.GetUndoPeriodResponse
+	(*SetUndoPeriodRequest)(nil),         // 20: runnel.v1.SetUndoPeriodRequest
+	(*SetUndoPeriodResponse)(nil),        // 21: runnel.v1.SetUndoPeriodResponse
 }
 var file_runnel_v1_undo_proto_depIdxs = []int32{
 	0,  // 0: runnel.v1.ListKeptResponse.kept:type_name -> runnel.v1.KeptData
@@ -1199,7 +1199,7 @@ var file_runnel_v1_undo_proto_depIdxs = []int32{
 	3,  // 5: runnel.v1.UndoService.UndeleteStream:input_type -> runnel.v1.UndeleteStreamRequest
 	6,  // 6: runnel.v1.UndoService.UndeleteStreamAs:input_type -> runnel.v1.UndeleteStreamAsRequest
 	8,  // 7: runnel.v1.UndoService.RestoreRetention:input_type -> runnel.v1.RestoreRetentionRequest
-	10, // 8: runnel.v1.UndoService.PurgeStream:input_type -> runnel.v1.PurgeStreamRequest
+	10, // 8: runnel.v1.UndoService.DeleteAndPurgeStream:input_type -> runnel.v1.DeleteAndPurgeStreamRequest
 	12, // 9: runnel.v1.UndoService.PurgeKept:input_type -> runnel.v1.PurgeKeptRequest
 	14, // 10: runnel.v1.UndoService.ProtectStream:input_type -> runnel.v1.ProtectStreamRequest
 	16, // 11: runnel.v1.UndoService.UnprotectStream:input_type -> runnel.v1.UnprotectStreamRequest
@@ -1209,7 +1209,7 @@ var file_runnel_v1_undo_proto_depIdxs = []int32{
 	4,  // 15: runnel.v1.UndoService.UndeleteStream:output_type -> runnel.v1.UndeleteStreamResponse
 	7,  // 16: runnel.v1.UndoService.UndeleteStreamAs:output_type -> runnel.v1.UndeleteStreamAsResponse
 	9,  // 17: runnel.v1.UndoService.RestoreRetention:output_type -> runnel.v1.RestoreRetentionResponse
-	11, // 18: runnel.v1.UndoService.PurgeStream:output_type -> runnel.v1.PurgeStreamResponse
+	11, // 18: runnel.v1.UndoService.DeleteAndPurgeStream:output_type -> runnel.v1.DeleteAndPurgeStreamResponse
 	13, // 19: runnel.v1.UndoService.PurgeKept:output_type -> runnel.v1.PurgeKeptResponse
 	15, // 20: runnel.v1.UndoService.ProtectStream:output_type -> runnel.v1.ProtectStreamResponse
 	17, // 21: runnel.v1.UndoService.UnprotectStream:output_type -> runnel.v1.UnprotectStreamResponse

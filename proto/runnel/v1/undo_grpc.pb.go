@@ -19,16 +19,16 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	UndoService_ListKept_FullMethodName         = "/runnel.v1.UndoService/ListKept"
-	UndoService_UndeleteStream_FullMethodName   = "/runnel.v1.UndoService/UndeleteStream"
-	UndoService_UndeleteStreamAs_FullMethodName = "/runnel.v1.UndoService/UndeleteStreamAs"
-	UndoService_RestoreRetention_FullMethodName = "/runnel.v1.UndoService/RestoreRetention"
-	UndoService_PurgeStream_FullMethodName      = "/runnel.v1.UndoService/PurgeStream"
-	UndoService_PurgeKept_FullMethodName        = "/runnel.v1.UndoService/PurgeKept"
-	UndoService_ProtectStream_FullMethodName    = "/runnel.v1.UndoService/ProtectStream"
-	UndoService_UnprotectStream_FullMethodName  = "/runnel.v1.UndoService/UnprotectStream"
-	UndoService_GetUndoPeriod_FullMethodName    = "/runnel.v1.UndoService/GetUndoPeriod"
-	UndoService_SetUndoPeriod_FullMethodName    = "/runnel.v1.UndoService/SetUndoPeriod"
+	UndoService_ListKept_FullMethodName             = "/runnel.v1.UndoService/ListKept"
+	UndoService_UndeleteStream_FullMethodName       = "/runnel.v1.UndoService/UndeleteStream"
+	UndoService_UndeleteStreamAs_FullMethodName     = "/runnel.v1.UndoService/UndeleteStreamAs"
+	UndoService_RestoreRetention_FullMethodName     = "/runnel.v1.UndoService/RestoreRetention"
+	UndoService_DeleteAndPurgeStream_FullMethodName = "/runnel.v1.UndoService/DeleteAndPurgeStream"
+	UndoService_PurgeKept_FullMethodName            = "/runnel.v1.UndoService/PurgeKept"
+	UndoService_ProtectStream_FullMethodName        = "/runnel.v1.UndoService/ProtectStream"
+	UndoService_UnprotectStream_FullMethodName      = "/runnel.v1.UndoService/UnprotectStream"
+	UndoService_GetUndoPeriod_FullMethodName        = "/runnel.v1.UndoService/GetUndoPeriod"
+	UndoService_SetUndoPeriod_FullMethodName        = "/runnel.v1.UndoService/SetUndoPeriod"
 )
 
 // UndoServiceClient is the client API for UndoService service.
@@ -36,7 +36,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // UndoService undoes the deletion of a stream or a cut of its retention, and protects streams from both.
-// Streams have full names. Every change needs format version 7, except PurgeStream.
+// Streams have full names. Every change needs format version 7, except DeleteAndPurgeStream.
 type UndoServiceClient interface {
 	// ListKept lists what can still be undone, oldest first. It omits streams that the caller may not describe.
 	ListKept(ctx context.Context, in *ListKeptRequest, opts ...grpc.CallOption) (*ListKeptResponse, error)
@@ -48,8 +48,8 @@ type UndoServiceClient interface {
 	// RestoreRetention gives a stream the retention that it had before its recent cuts, with the records that they
 	// have hidden.
 	RestoreRetention(ctx context.Context, in *RestoreRetentionRequest, opts ...grpc.CallOption) (*RestoreRetentionResponse, error)
-	// PurgeStream deletes a live stream with its registered consumers, and does not keep it.
-	PurgeStream(ctx context.Context, in *PurgeStreamRequest, opts ...grpc.CallOption) (*PurgeStreamResponse, error)
+	// DeleteAndPurgeStream deletes a live stream with its registered consumers, and does not keep it.
+	DeleteAndPurgeStream(ctx context.Context, in *DeleteAndPurgeStreamRequest, opts ...grpc.CallOption) (*DeleteAndPurgeStreamResponse, error)
 	// PurgeKept gives up what is kept under a name. It changes no record that can be read.
 	PurgeKept(ctx context.Context, in *PurgeKeptRequest, opts ...grpc.CallOption) (*PurgeKeptResponse, error)
 	// ProtectStream makes deleting a stream and shortening its retention fail, and exempts it from early expiry.
@@ -110,10 +110,10 @@ func (c *undoServiceClient) RestoreRetention(ctx context.Context, in *RestoreRet
 	return out, nil
 }
 
-func (c *undoServiceClient) PurgeStream(ctx context.Context, in *PurgeStreamRequest, opts ...grpc.CallOption) (*PurgeStreamResponse, error) {
+func (c *undoServiceClient) DeleteAndPurgeStream(ctx context.Context, in *DeleteAndPurgeStreamRequest, opts ...grpc.CallOption) (*DeleteAndPurgeStreamResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(PurgeStreamResponse)
-	err := c.cc.Invoke(ctx, UndoService_PurgeStream_FullMethodName, in, out, cOpts...)
+	out := new(DeleteAndPurgeStreamResponse)
+	err := c.cc.Invoke(ctx, UndoService_DeleteAndPurgeStream_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -175,7 +175,7 @@ func (c *undoServiceClient) SetUndoPeriod(ctx context.Context, in *SetUndoPeriod
 // for forward compatibility.
 //
 // UndoService undoes the deletion of a stream or a cut of its retention, and protects streams from both.
-// Streams have full names. Every change needs format version 7, except PurgeStream.
+// Streams have full names. Every change needs format version 7, except DeleteAndPurgeStream.
 type UndoServiceServer interface {
 	// ListKept lists what can still be undone, oldest first. It omits streams that the caller may not describe.
 	ListKept(context.Context, *ListKeptRequest) (*ListKeptResponse, error)
@@ -187,8 +187,8 @@ type UndoServiceServer interface {
 	// RestoreRetention gives a stream the retention that it had before its recent cuts, with the records that they
 	// have hidden.
 	RestoreRetention(context.Context, *RestoreRetentionRequest) (*RestoreRetentionResponse, error)
-	// PurgeStream deletes a live stream with its registered consumers, and does not keep it.
-	PurgeStream(context.Context, *PurgeStreamRequest) (*PurgeStreamResponse, error)
+	// DeleteAndPurgeStream deletes a live stream with its registered consumers, and does not keep it.
+	DeleteAndPurgeStream(context.Context, *DeleteAndPurgeStreamRequest) (*DeleteAndPurgeStreamResponse, error)
 	// PurgeKept gives up what is kept under a name. It changes no record that can be read.
 	PurgeKept(context.Context, *PurgeKeptRequest) (*PurgeKeptResponse, error)
 	// ProtectStream makes deleting a stream and shortening its retention fail, and exempts it from early expiry.
@@ -221,8 +221,8 @@ func (UnimplementedUndoServiceServer) UndeleteStreamAs(context.Context, *Undelet
 func (UnimplementedUndoServiceServer) RestoreRetention(context.Context, *RestoreRetentionRequest) (*RestoreRetentionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RestoreRetention not implemented")
 }
-func (UnimplementedUndoServiceServer) PurgeStream(context.Context, *PurgeStreamRequest) (*PurgeStreamResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method PurgeStream not implemented")
+func (UnimplementedUndoServiceServer) DeleteAndPurgeStream(context.Context, *DeleteAndPurgeStreamRequest) (*DeleteAndPurgeStreamResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeleteAndPurgeStream not implemented")
 }
 func (UnimplementedUndoServiceServer) PurgeKept(context.Context, *PurgeKeptRequest) (*PurgeKeptResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PurgeKept not implemented")
@@ -332,20 +332,20 @@ func _UndoService_RestoreRetention_Handler(srv interface{}, ctx context.Context,
 	return interceptor(ctx, in, info, handler)
 }
 
-func _UndoService_PurgeStream_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(PurgeStreamRequest)
+func _UndoService_DeleteAndPurgeStream_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteAndPurgeStreamRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(UndoServiceServer).PurgeStream(ctx, in)
+		return srv.(UndoServiceServer).DeleteAndPurgeStream(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: UndoService_PurgeStream_FullMethodName,
+		FullMethod: UndoService_DeleteAndPurgeStream_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(UndoServiceServer).PurgeStream(ctx, req.(*PurgeStreamRequest))
+		return srv.(UndoServiceServer).DeleteAndPurgeStream(ctx, req.(*DeleteAndPurgeStreamRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -464,8 +464,8 @@ var UndoService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _UndoService_RestoreRetention_Handler,
 		},
 		{
-			MethodName: "PurgeStream",
-			Handler:    _UndoService_PurgeStream_Handler,
+			MethodName: "DeleteAndPurgeStream",
+			Handler:    _UndoService_DeleteAndPurgeStream_Handler,
 		},
 		{
 			MethodName: "PurgeKept",

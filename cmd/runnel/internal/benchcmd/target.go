@@ -104,7 +104,7 @@ func (p purging) purge(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return c.PurgeStream(ctx, prefix+name)
+	return c.DeleteAndPurgeStream(ctx, prefix+name)
 }
 
 // awsConfig returns how to reach the AWS API at an address or URL, or at a comma-separated list of them.

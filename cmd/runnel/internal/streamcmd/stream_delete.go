@@ -33,10 +33,14 @@ func newStreamDelete(std cli.Stdio) *cobra.Command {
 	return r.Bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		name, remove := args[0], c.DeleteStream
 		if purge {
-			remove = c.PurgeStream
+			remove = c.DeleteAndPurgeStream
 		}
-		before, _ := newestKept(ctx, c, name, true)
-		switch err := remove(ctx, name); {
+		before, wasKept := newestKept(ctx, c, name, true)
+		err := remove(ctx, name)
+		if purge && wasKept {
+			_, _ = fmt.Fprintf(r.Err, "a stream with this name was deleted earlier and is still kept; to purge it, run \"runnel stream purge %s\"\n", name)
+		}
+		switch {
 		case err != nil && stream.CodeOf(err) == stream.CodeNotFound && ifExists:
 			r.Say("stream %s does not exist", name)
 			return nil

@@ -192,6 +192,20 @@ func TestOlderLayoutsRestoreIntoAnotherCluster(t *testing.T) {
 	})
 }
 
+func TestProtectionNeedsItsFormatVersion(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w, older := start(t, 1), start(t, 1, func(cfg *node.Config) { cfg.Broker.Supports = metadata.VersionRepair })
+		testcluster.Create(t, w.client, "s", 1)
+		w.must(w.client.SetProtected(t.Context(), "s", true))
+		w.backup()
+		_, err := older.restore(w.find("s"), "copy")
+		w.wantError(err, "requires format version 7")
+		if _, err = w.restore(w.find("s"), "copy"); err != nil || !w.stream("copy").Settings().Protected {
+			t.Errorf("the restore lost the protection, or failed: %v", err)
+		}
+	})
+}
+
 // clock lets a test move a node's time forward.
 type clock struct{ ahead atomic.Int64 }
 
