@@ -2,6 +2,7 @@
 import { build } from "esbuild";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
+import { binaryOnly } from "./binaryOnly.js";
 import { notices } from "./notices.js";
 import { outlines } from "./outlines.js";
 
@@ -18,7 +19,7 @@ const { outputFiles, metafile } = await build({
   format: "esm",
   target: ["chrome123", "firefox120", "safari17.5"],
   loader: { ".woff2": "file", ".svg": "copy" },
-  plugins: [outlines],
+  plugins: [binaryOnly, outlines],
   // Hashes depend on source paths, which must not depend on where node_modules really is.
   preserveSymlinks: true,
   metafile: true,

@@ -1,7 +1,7 @@
-import { fromJsonString, toJsonString } from "@bufbuild/protobuf";
 import { useEffect, useState } from "preact/hooks";
 import { account, region } from "../../api";
 import { session } from "../../api/session";
+import { loadMessage, storeMessage } from "../../api/stored";
 import { ApplicationSchema, type Application, type SqlDefinition } from "../../gen/runnel/v1/sql_pb";
 
 export type Change = (changes: Partial<SqlDefinition>) => void;
@@ -26,21 +26,10 @@ export function draftIds() {
  */
 export function useDraft(id: string) {
   const key = prefix() + id;
-  const [draft, setDraft] = useState<Application | undefined>(() => {
-    try {
-      return fromJsonString(ApplicationSchema, sessionStorage.getItem(key) ?? "");
-    } catch {
-      return undefined;
-    }
-  });
+  const [draft, setDraft] = useState(() => loadMessage(ApplicationSchema, key));
   const store = (next: Application | undefined) => {
     setDraft(next);
-    try {
-      sessionStorage.removeItem(key);
-      if (next) sessionStorage.setItem(key, toJsonString(ApplicationSchema, next));
-    } catch {
-      // If storage is full or forbidden, the draft lasts as long as the page.
-    }
+    storeMessage(ApplicationSchema, key, next);
   };
   return [draft, store] as const;
 }
