@@ -38,6 +38,13 @@ type Vitals struct {
 	Tier           diagnosis.Tier       `json:"tier,omitzero"`
 	Conditions     []health.Condition   `json:"conditions,omitempty"`     // set by this package
 	NoPrivatePaths string               `json:"noPrivatePaths,omitempty"` // set by this package
+	SDKRetries     *sdkRetries          `json:"sdkRetries,omitempty"`     // set by this package; nil from older releases
+}
+
+type sdkRetries struct {
+	Enabled  bool   `json:"enabled"`
+	WindowMs int64  `json:"windowMs"`
+	Avoided  uint64 `json:"avoided"`
 }
 
 const callVitals broker.ServiceCall[struct{}, Vitals] = "doctor.vitals"
@@ -61,6 +68,8 @@ func RegisterDoctor(r *service.Registry, env *service.Env, vitals func() (Vitals
 	callVitals.Handle(env.Broker, func(context.Context, struct{}) (Vitals, error) {
 		v, err := vitals()
 		v.Uptime, v.Conditions = time.Since(started), board.Report()
+		retries := env.Broker.RetryStats()
+		v.SDKRetries = &sdkRetries{Enabled: retries.Enabled, WindowMs: retries.WindowMs, Avoided: retries.Avoided}
 		if problem := sandbox.ViewProblem(); problem != nil { // only a node that runs uploaded functions has tried
 			v.NoPrivatePaths = problem.Error()
 		}
@@ -163,6 +172,9 @@ func (s *doctorServer) addVitals(ctx context.Context, m *runnelv1.NodeHealth) di
 	}
 	m.Version, m.UptimeMs = v.Version, v.Uptime.Milliseconds()
 	m.Disk = &runnelv1.DiskHealth{TotalBytes: v.TotalBytes, FreeBytes: v.FreeBytes, SpareBytes: v.SpareBytes, SyncMs: 1000 * v.MeanSync.Seconds()}
+	if r := v.SDKRetries; r != nil {
+		m.SdkRetries = &runnelv1.SdkRetryHealth{Enabled: r.Enabled, WindowMs: r.WindowMs, DuplicatesAvoided: r.Avoided}
+	}
 	return diagnosis.Report{
 		SpareBytes: &v.SpareBytes, MeanSync: v.MeanSync, Certificates: v.Certificates, Tier: v.Tier, Conditions: v.Conditions,
 		NoPrivatePaths: v.NoPrivatePaths,

@@ -379,7 +379,9 @@ type NodeHealth struct {
 	// The version of the node's binary; empty if it is unknown.
 	Version string `protobuf:"bytes,10,opt,name=version,proto3" json:"version,omitempty"`
 	// Absent if the node did not report it.
-	Disk          *DiskHealth `protobuf:"bytes,11,opt,name=disk,proto3" json:"disk,omitempty"`
+	Disk *DiskHealth `protobuf:"bytes,11,opt,name=disk,proto3" json:"disk,omitempty"`
+	// Absent if the node did not report it.
+	SdkRetries    *SdkRetryHealth `protobuf:"bytes,12,opt,name=sdk_retries,json=sdkRetries,proto3" json:"sdk_retries,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -491,6 +493,77 @@ func (x *NodeHealth) GetDisk() *DiskHealth {
 	return nil
 }
 
+func (x *NodeHealth) GetSdkRetries() *SdkRetryHealth {
+	if x != nil {
+		return x.SdkRetries
+	}
+	return nil
+}
+
+// SdkRetryHealth describes how a node deduplicates the puts that AWS SDKs retry.
+type SdkRetryHealth struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// False if deduplication is switched off, or the cluster has not been finalized.
+	Enabled bool `protobuf:"varint,1,opt,name=enabled,proto3" json:"enabled,omitempty"`
+	// For how long the node recognizes a retry. It shrinks when memory is short.
+	WindowMs int64 `protobuf:"varint,2,opt,name=window_ms,json=windowMs,proto3" json:"window_ms,omitempty"`
+	// The records that the node, as their leader, did not store again since it started.
+	DuplicatesAvoided uint64 `protobuf:"varint,3,opt,name=duplicates_avoided,json=duplicatesAvoided,proto3" json:"duplicates_avoided,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *SdkRetryHealth) Reset() {
+	*x = SdkRetryHealth{}
+	mi := &file_runnel_v1_doctor_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SdkRetryHealth) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SdkRetryHealth) ProtoMessage() {}
+
+func (x *SdkRetryHealth) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_doctor_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SdkRetryHealth.ProtoReflect.Descriptor instead.
+func (*SdkRetryHealth) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *SdkRetryHealth) GetEnabled() bool {
+	if x != nil {
+		return x.Enabled
+	}
+	return false
+}
+
+func (x *SdkRetryHealth) GetWindowMs() int64 {
+	if x != nil {
+		return x.WindowMs
+	}
+	return 0
+}
+
+func (x *SdkRetryHealth) GetDuplicatesAvoided() uint64 {
+	if x != nil {
+		return x.DuplicatesAvoided
+	}
+	return 0
+}
+
 // DiskHealth describes the file system of a node's data directory.
 type DiskHealth struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -507,7 +580,7 @@ type DiskHealth struct {
 
 func (x *DiskHealth) Reset() {
 	*x = DiskHealth{}
-	mi := &file_runnel_v1_doctor_proto_msgTypes[5]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -519,7 +592,7 @@ func (x *DiskHealth) String() string {
 func (*DiskHealth) ProtoMessage() {}
 
 func (x *DiskHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_doctor_proto_msgTypes[5]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -532,7 +605,7 @@ func (x *DiskHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiskHealth.ProtoReflect.Descriptor instead.
 func (*DiskHealth) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{5}
+	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DiskHealth) GetTotalBytes() uint64 {
@@ -579,7 +652,7 @@ type GroupHealth struct {
 
 func (x *GroupHealth) Reset() {
 	*x = GroupHealth{}
-	mi := &file_runnel_v1_doctor_proto_msgTypes[6]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -591,7 +664,7 @@ func (x *GroupHealth) String() string {
 func (*GroupHealth) ProtoMessage() {}
 
 func (x *GroupHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_doctor_proto_msgTypes[6]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -604,7 +677,7 @@ func (x *GroupHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupHealth.ProtoReflect.Descriptor instead.
 func (*GroupHealth) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{6}
+	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GroupHealth) GetId() uint32 {
@@ -656,7 +729,7 @@ type ReplicaHealth struct {
 
 func (x *ReplicaHealth) Reset() {
 	*x = ReplicaHealth{}
-	mi := &file_runnel_v1_doctor_proto_msgTypes[7]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -668,7 +741,7 @@ func (x *ReplicaHealth) String() string {
 func (*ReplicaHealth) ProtoMessage() {}
 
 func (x *ReplicaHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_doctor_proto_msgTypes[7]
+	mi := &file_runnel_v1_doctor_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -681,7 +754,7 @@ func (x *ReplicaHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaHealth.ProtoReflect.Descriptor instead.
 func (*ReplicaHealth) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{7}
+	return file_runnel_v1_doctor_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ReplicaHealth) GetNode() string {
@@ -739,7 +812,7 @@ const file_runnel_v1_doctor_proto_rawDesc = "" +
 	"\x06remedy\x18\x04 \x01(\tR\x06remedy\x12\x12\n" +
 	"\x04kind\x18\x05 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04node\x18\x06 \x01(\tR\x04node\x12\x18\n" +
-	"\asubject\x18\a \x01(\tR\asubject\"\xc8\x02\n" +
+	"\asubject\x18\a \x01(\tR\asubject\"\x84\x03\n" +
 	"\n" +
 	"NodeHealth\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -753,7 +826,13 @@ const file_runnel_v1_doctor_proto_rawDesc = "" +
 	"\tuptime_ms\x18\t \x01(\x03R\buptimeMs\x12\x18\n" +
 	"\aversion\x18\n" +
 	" \x01(\tR\aversion\x12)\n" +
-	"\x04disk\x18\v \x01(\v2\x15.runnel.v1.DiskHealthR\x04disk\"\x86\x01\n" +
+	"\x04disk\x18\v \x01(\v2\x15.runnel.v1.DiskHealthR\x04disk\x12:\n" +
+	"\vsdk_retries\x18\f \x01(\v2\x19.runnel.v1.SdkRetryHealthR\n" +
+	"sdkRetries\"v\n" +
+	"\x0eSdkRetryHealth\x12\x18\n" +
+	"\aenabled\x18\x01 \x01(\bR\aenabled\x12\x1b\n" +
+	"\twindow_ms\x18\x02 \x01(\x03R\bwindowMs\x12-\n" +
+	"\x12duplicates_avoided\x18\x03 \x01(\x04R\x11duplicatesAvoided\"\x86\x01\n" +
 	"\n" +
 	"DiskHealth\x12\x1f\n" +
 	"\vtotal_bytes\x18\x01 \x01(\x04R\n" +
@@ -792,31 +871,33 @@ func file_runnel_v1_doctor_proto_rawDescGZIP() []byte {
 	return file_runnel_v1_doctor_proto_rawDescData
 }
 
-var file_runnel_v1_doctor_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_runnel_v1_doctor_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_runnel_v1_doctor_proto_goTypes = []any{
 	(*DiagnoseRequest)(nil),  // 0: runnel.v1.DiagnoseRequest
 	(*DiagnoseResponse)(nil), // 1: runnel.v1.DiagnoseResponse
 	(*TierHealth)(nil),       // 2: runnel.v1.TierHealth
 	(*Finding)(nil),          // 3: runnel.v1.Finding
 	(*NodeHealth)(nil),       // 4: runnel.v1.NodeHealth
-	(*DiskHealth)(nil),       // 5: runnel.v1.DiskHealth
-	(*GroupHealth)(nil),      // 6: runnel.v1.GroupHealth
-	(*ReplicaHealth)(nil),    // 7: runnel.v1.ReplicaHealth
+	(*SdkRetryHealth)(nil),   // 5: runnel.v1.SdkRetryHealth
+	(*DiskHealth)(nil),       // 6: runnel.v1.DiskHealth
+	(*GroupHealth)(nil),      // 7: runnel.v1.GroupHealth
+	(*ReplicaHealth)(nil),    // 8: runnel.v1.ReplicaHealth
 }
 var file_runnel_v1_doctor_proto_depIdxs = []int32{
 	3, // 0: runnel.v1.DiagnoseResponse.findings:type_name -> runnel.v1.Finding
 	4, // 1: runnel.v1.DiagnoseResponse.nodes:type_name -> runnel.v1.NodeHealth
-	6, // 2: runnel.v1.DiagnoseResponse.groups:type_name -> runnel.v1.GroupHealth
+	7, // 2: runnel.v1.DiagnoseResponse.groups:type_name -> runnel.v1.GroupHealth
 	2, // 3: runnel.v1.DiagnoseResponse.tier:type_name -> runnel.v1.TierHealth
-	5, // 4: runnel.v1.NodeHealth.disk:type_name -> runnel.v1.DiskHealth
-	7, // 5: runnel.v1.GroupHealth.replicas:type_name -> runnel.v1.ReplicaHealth
-	0, // 6: runnel.v1.DoctorService.Diagnose:input_type -> runnel.v1.DiagnoseRequest
-	1, // 7: runnel.v1.DoctorService.Diagnose:output_type -> runnel.v1.DiagnoseResponse
-	7, // [7:8] is the sub-list for method output_type
-	6, // [6:7] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	6, // 4: runnel.v1.NodeHealth.disk:type_name -> runnel.v1.DiskHealth
+	5, // 5: runnel.v1.NodeHealth.sdk_retries:type_name -> runnel.v1.SdkRetryHealth
+	8, // 6: runnel.v1.GroupHealth.replicas:type_name -> runnel.v1.ReplicaHealth
+	0, // 7: runnel.v1.DoctorService.Diagnose:input_type -> runnel.v1.DiagnoseRequest
+	1, // 8: runnel.v1.DoctorService.Diagnose:output_type -> runnel.v1.DiagnoseResponse
+	8, // [8:9] is the sub-list for method output_type
+	7, // [7:8] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_runnel_v1_doctor_proto_init() }
@@ -824,14 +905,14 @@ func file_runnel_v1_doctor_proto_init() {
 	if File_runnel_v1_doctor_proto != nil {
 		return
 	}
-	file_runnel_v1_doctor_proto_msgTypes[7].OneofWrappers = []any{}
+	file_runnel_v1_doctor_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_doctor_proto_rawDesc), len(file_runnel_v1_doctor_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

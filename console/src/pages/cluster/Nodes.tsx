@@ -31,6 +31,7 @@ function facts(node: NodeHealth, { groups, standalone }: DiagnoseResponse) {
   const led = groups.filter(({ leader }) => leader === node.id);
   const shards = led.reduce((sum, group) => sum + group.shards, 0);
   const member = node.reached && !standalone;
+  const retries = node.sdkRetries;
   return Object.entries({
     Zone: !standalone && (node.zone || "None"),
     "gRPC address": node.grpcAddress && <span class="mono">{node.grpcAddress}</span>,
@@ -40,6 +41,8 @@ function facts(node: NodeHealth, { groups, standalone }: DiagnoseResponse) {
     Uptime: node.disk && fmt.duration(Number(node.uptimeMs)),
     "Clock skew": member && `${String(node.clockSkewMs)} ms`,
     "Mean disk sync": node.disk && `${node.disk.syncMs.toFixed(1)} ms`,
+    "SDK retry window": retries && (retries.enabled ? fmt.duration(retries.windowMs) : "Off"),
+    "Duplicates avoided": retries?.enabled && fmt.plural(retries.duplicatesAvoided, "record"),
   }).filter(([, value]) => value);
 }
 
