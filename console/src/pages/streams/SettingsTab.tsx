@@ -8,6 +8,7 @@ import { isActive, isOnDemand, modeName, retention, streams, type TabProps } fro
 import { capText, ratio, useStoredSize } from "./storage";
 import { ModeDialog, RecordSizeDialog, ReshardDialog, RetentionDialog } from "./streamDialogs";
 import { Tags } from "./Tags";
+import { Protection, UndoNotice } from "./undo";
 
 export function SettingsTab({ stream, onChange }: TabProps) {
   const [editing, setEditing] = useState("");
@@ -27,8 +28,15 @@ export function SettingsTab({ stream, onChange }: TabProps) {
   const Editor = settings.find((setting) => setting.label === editing)?.Dialog;
 
   async function remove() {
-    const body =
-      "This permanently deletes the stream's records, consumer groups and registered consumers. Delivery streams and SQL applications that read it lose their source.";
+    const body = (
+      <div class="stack">
+        <p>
+          This deletes the stream's records, consumer groups and registered consumers. Delivery streams and SQL
+          applications that read it lose their source.
+        </p>
+        <UndoNotice stream={stream} deleting />
+      </div>
+    );
     if (!(await confirm({ title: `Delete ${name}?`, body, action: "Delete stream", typed: name }))) return;
     await streams.deleteStream({ name: stream.name, enforceConsumerDeletion: true });
     toast(`Deleted stream ${name}`);
@@ -89,6 +97,7 @@ export function SettingsTab({ stream, onChange }: TabProps) {
         </Card>
       </div>
       <Tags arn={stream.arn} />
+      <Protection stream={stream} onChange={onChange} />
       <Card title="Delete this stream">
         <div class="row">
           <span class="grow muted">Its records and consumer groups are deleted with it.</span>

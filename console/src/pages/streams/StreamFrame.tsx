@@ -2,9 +2,10 @@ import type { ComponentChildren } from "preact";
 import { fullName, isNotFound, region, useQuery } from "../../api";
 import { links, path } from "../../app/router";
 import { type Stream, StreamStatus } from "../../gen/runnel/v1/stream_pb";
-import { Button, Card, Empty, fmt, Loaded, Notice, Page, StatusBadge, Tabs } from "../../ui";
+import { Badge, Button, Card, Empty, fmt, Loaded, Notice, Page, StatusBadge, Tabs } from "../../ui";
 import { modeName, retention, streams } from "./data";
 import { FullNotice, ratio, stored, useStoredSize } from "./storage";
+import { HiddenRecords } from "./undo";
 
 interface Props {
   /** The stream's plain name. */
@@ -49,7 +50,14 @@ export function StreamFrame({ name, tab, actions, children }: Props) {
           {actions}
         </>
       }
-      badge={stream && <StatusBadge status={StreamStatus[stream.status]} />}
+      badge={
+        stream && (
+          <>
+            <StatusBadge status={StreamStatus[stream.status]} />
+            {stream.protected && <Badge tone="info">Protected</Badge>}
+          </>
+        )
+      }
       description={
         stream
           ? `${modeName(stream)} · ${fmt.plural(stream.openShards, "open shard")} · keeps records for ${retention(stream)}` +
@@ -65,6 +73,7 @@ export function StreamFrame({ name, tab, actions, children }: Props) {
         </Notice>
       )}
       <FullNotice size={size} />
+      {stream && <HiddenRecords stream={stream} onChange={query.refresh} />}
       <Loaded query={query}>{() => stream && children(stream, query.refresh)}</Loaded>
     </Page>
   );

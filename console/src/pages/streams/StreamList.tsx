@@ -3,6 +3,7 @@ import { Link, links, useParam } from "../../app/router";
 import { type Stream, StreamStatus } from "../../gen/runnel/v1/stream_pb";
 import { Button, Card, Empty, fmt, Loaded, Page, SearchInput, StatusBadge, Table } from "../../ui";
 import { isOnDemand, listStreams, retention, traffic } from "./data";
+import { DeletedStreams } from "./DeletedStreams";
 import { Elsewhere } from "./Elsewhere";
 import { amount, StateBadge, TrafficGaps, WriteLoad } from "./parts";
 import { nearQuota } from "./shards";
@@ -112,6 +113,7 @@ export function StreamList() {
           )
         }
       </Loaded>
+      <DeletedStreams live={list} />
       {creating && <CreateDialog onClose={() => setCreating("")} />}
     </Page>
   );

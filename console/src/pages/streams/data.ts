@@ -19,7 +19,10 @@ export const isOnDemand = (stream: Stream) => stream.mode === "ON_DEMAND";
 export const isActive = (stream: Stream) => stream.status === StreamStatus.ACTIVE;
 export const modeName = (stream: Stream) => (isOnDemand(stream) ? "On-demand" : "Provisioned");
 
-export function retention({ retentionHours: hours }: Stream): string {
+export const nameError = (name: string) =>
+  /^[\w.-]{0,128}$/.test(name) ? undefined : "Use up to 128 letters, digits, hyphens, underscores and periods.";
+
+export function retention({ retentionHours: hours }: { retentionHours: number }): string {
   return hours > 24 && hours % 24 === 0 ? fmt.plural(hours / 24, "day") : fmt.plural(hours, "hour");
 }
 

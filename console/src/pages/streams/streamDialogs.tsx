@@ -2,8 +2,9 @@ import { useState } from "preact/hooks";
 import { aws, fullName } from "../../api";
 import { links, navigate } from "../../app/router";
 import { StreamMode } from "../../gen/runnel/v1/stream_pb";
-import { Field, fmt, FormDialog, Input, Notice, Select, toast } from "../../ui";
-import { isOnDemand, streams, type TabProps } from "./data";
+import { Field, fmt, FormDialog, Input, Select, toast } from "../../ui";
+import { isOnDemand, nameError, streams, type TabProps } from "./data";
+import { UndoNotice } from "./undo";
 
 type Props = TabProps & { onClose: () => void };
 
@@ -45,9 +46,7 @@ export function CreateDialog({ onClose }: { onClose: () => void }) {
   const [shards, setShards] = useState("1");
   const [hours, setHours] = useState("24");
   const onDemand = mode === "On-demand";
-  const nameError = /^[\w.-]{0,128}$/.test(name)
-    ? undefined
-    : "Use up to 128 letters, digits, hyphens, underscores and periods.";
+  const error = nameError(name);
 
   async function create() {
     await streams.createStream({
@@ -62,8 +61,8 @@ export function CreateDialog({ onClose }: { onClose: () => void }) {
   }
 
   return (
-    <FormDialog title="Create stream" submit="Create" disabled={!!nameError} onSubmit={create} onClose={onClose}>
-      <Field label="Name" error={nameError}>
+    <FormDialog title="Create stream" submit="Create" disabled={!!error} onSubmit={create} onClose={onClose}>
+      <Field label="Name" error={error}>
         <Input required placeholder="orders" value={name} onValue={setName} />
       </Field>
       <Field
@@ -147,9 +146,12 @@ export function RetentionDialog({ stream, onChange, onClose }: Props) {
     >
       <RetentionField value={text} onValue={setText} />
       {shorter && (
-        <Notice tone="warn" title="This deletes records">
-          Records older than {fmt.plural(hours, "hour")} expire at once, even if no consumer has read them.
-        </Notice>
+        <>
+          <p>
+            Records older than {fmt.plural(hours, "hour")} become unreadable at once, even if no consumer has read them.
+          </p>
+          <UndoNotice stream={stream} />
+        </>
       )}
     </FormDialog>
   );
