@@ -178,8 +178,10 @@ export class RunnelNode {
     operation: string,
     input: object = {},
     region = "us-east-1",
+    extraHeaders: Record<string, string> = {},
   ): Promise<T> {
     const headers = {
+      ...extraHeaders,
       "Content-Type": `application/x-amz-json-${["dynamodb", "monitoring"].includes(service) ? "1.0" : "1.1"}`,
       "X-Amz-Target": `${targets[service]}.${operation}`,
     };
