@@ -38,10 +38,11 @@ type pattern struct {
 
 // field is a condition on one member: either a nested pattern, or rules for a scalar.
 type field struct {
-	name     string
-	nested   *pattern
-	rules    []rule
-	ifAbsent bool // {"exists": false}
+	name      string
+	nested    *pattern
+	rules     []rule
+	ifAbsent  bool // {"exists": false}
+	onNumbers bool // one of the rules is
 }
 
 // Compile returns the filter that passes a record if any of the patterns matches it.
@@ -130,6 +131,7 @@ func (c *compiler) addField(p *pattern, name string, value any) (err error) {
 		f.nested, err = c.pattern(value)
 	case []any:
 		f.rules, f.ifAbsent, err = compileRules(value)
+		f.onNumbers = onNumbers(f.rules)
 	default:
 		err = errors.New("expected an object, or values in a list")
 	}

@@ -6,16 +6,9 @@ import (
 	"slices"
 )
 
-// Work is counted in bytes walked, and other steps by their equivalent in time.
-const (
-	valueWork  = 16  // a member or an array element
-	ruleWork   = 8   // a comparison
-	escapeWork = 256 // decoding a string that has an escape
-)
-
 // matcher holds the state of matching one stored record.
 type matcher struct {
-	// work may exceed maxWork by one pass over the data. From then on, results mean nothing.
+	// work may exceed maxWork by one step, such as a pass over the data. From then on, results mean nothing.
 	work, maxWork int
 
 	data           []byte
@@ -50,6 +43,7 @@ func (m *matcher) exhausted() bool { return m.work > m.maxWork }
 func (m *matcher) matchData(p *pattern) bool {
 	if !m.checked {
 		m.checked, m.valid = true, validJSON(m.data)
+		m.work += validationWork(m.data)
 	}
 	return m.valid && m.matchValue(p, trimSpace(m.data))
 }
@@ -63,7 +57,7 @@ func (m *matcher) matchValue(p *pattern, value []byte) bool {
 	if len(value) > 0 && value[0] == '{' { // saves a pass
 		return m.matchObject(p, value, "")
 	}
-	m.work += len(value)
+	m.work += passWork(value)
 	found := false
 	for element := range elements(value) {
 		if m.work += valueWork; element[0] == '{' {
@@ -79,9 +73,13 @@ func (m *matcher) matchValue(p *pattern, value []byte) bool {
 func (m *matcher) matchField(f *field, object []byte, prefix string) bool {
 	var value []byte
 	want, dotted := prefix+f.name, false
-	m.work += len(object) + valueWork
+	m.work += passWork(object) + valueWork + len(want)/2
 	for name, v := range members(object) {
-		switch name = m.unquote(name); {
+		m.work += valueWork
+		if m.chargeEscapes(name); m.exhausted() {
+			return false
+		}
+		switch name = unquote(name); {
 		case len(name) < len(want) || string(name[:len(want)]) != want:
 		case len(name) == len(want):
 			value = v
@@ -92,13 +90,11 @@ func (m *matcher) matchField(f *field, object []byte, prefix string) bool {
 	if f.nested != nil {
 		return dotted && m.matchObject(f.nested, object, want+".") || (value != nil || !dotted) && m.matchValue(f.nested, value)
 	}
+	m.work += passWork(value)
 	found := false
 	for element := range elements(value) {
-		if m.work += valueWork + len(element); element[0] != '{' {
-			if bytes.IndexByte(element, '\\') >= 0 {
-				m.work += escapeWork
-			}
-			if found = true; m.matchScalar(f.rules, parseScalar(element)) {
+		if m.work += valueWork; element[0] != '{' {
+			if found = true; m.exhausted() || m.matchScalar(f.rules, m.scalar(element, f.onNumbers)) {
 				return true
 			}
 		}
@@ -106,12 +102,21 @@ func (m *matcher) matchField(f *field, object []byte, prefix string) bool {
 	return !found && f.ifAbsent
 }
 
-func (m *matcher) unquote(quoted []byte) []byte {
-	text := unquote(quoted)
-	if m.work += valueWork; len(text) != len(quoted)-2 {
-		m.work += escapeWork
+// scalar decodes a value. It parses a number only if parse is set.
+func (m *matcher) scalar(value []byte, parse bool) scalar {
+	m.chargeEscapes(value)
+	s := scanScalar(value)
+	if !parse || !s.isNumber {
+		return s
 	}
-	return text
+	m.work += numberWork(s.text)
+	return s.parsed()
+}
+
+func (m *matcher) chargeEscapes(value []byte) {
+	if bytes.IndexByte(value, '\\') >= 0 {
+		m.work += unescapeWork(value)
+	}
 }
 
 func (m *matcher) matchScalar(rules []rule, s scalar) bool {

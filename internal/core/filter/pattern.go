@@ -17,10 +17,14 @@ const (
 	// MaxRecordCost limits what Examine spends on one stored record.
 	MaxRecordCost = 32 << 20
 
-	// workPerCost is how much work a scanned byte pays for: about two passes over a typical record.
+	// workPerCost is how much work a scanned byte pays for: about one pass over a typical record and its members.
 	workPerCost = 4
 	// recordCost is the fixed cost of a record, also of one in an aggregate.
 	recordCost = 32
+	// fieldCost is the cost of a protobuf field in an aggregate, which may have only two bytes.
+	fieldCost = 12
+	// zstdBlockCost pays for the tables that each block of compressed data can define in a few bytes.
+	zstdBlockCost = 1024
 )
 
 // Pattern is a reader's filter, on the partition key and the data. It is safe for concurrent use.
@@ -125,10 +129,11 @@ func (v Verdict) Selected() bool { return v == Matched || v == Unexamined }
 // Examine matches a stored record against all the patterns. It decompresses what Runnel's producer has
 // compressed, and an aggregate matches if one of its records does.
 //
-// cost is the record's size after decompression, or more if the patterns need many passes or comparisons.
+// cost is the record's size after decompression, or more if the record or the patterns need more work than is usual.
 func Examine(r stream.Record, patterns ...*Pattern) (_ Verdict, cost int) {
 	e := examination{patterns: patterns, cost: r.Size(), verdict: Unmatched}
 	a, ok := packed.ParseAggregate(r.Data)
+	e.cost += min(fieldCost*a.Fields(), MaxRecordCost)
 	if !ok {
 		e.add(r.PartitionKey, r.Data)
 		return e.verdict, e.cost
@@ -159,12 +164,13 @@ func (e *examination) add(key string, data []byte) {
 		return
 	}
 	m := matcher{data: data, maxWork: (MaxRecordCost - e.cost) * workPerCost}
+	tooCostly := false
 	matches := func(f *field) bool {
 		if f.name == keyField {
 			return m.matchScalar(f.rules, scalar{text: key, isString: true})
 		}
 		if !m.checked && packed.Compressed(data) {
-			m.data = e.decompress(data)
+			m.data, tooCostly = e.decompress(data)
 		}
 		return m.matchData(f.nested)
 	}
@@ -174,7 +180,7 @@ func (e *examination) add(key string, data []byte) {
 	}
 	e.cost += max(0, m.work/workPerCost-len(m.data))
 	switch {
-	case m.exhausted():
+	case m.exhausted() || tooCostly:
 		e.verdict = Unexamined
 	case matched:
 		e.verdict = Matched
@@ -184,12 +190,16 @@ func (e *examination) add(key string, data []byte) {
 }
 
 // decompress returns nil for corrupt data.
-func (e *examination) decompress(data []byte) []byte {
+func (e *examination) decompress(data []byte) (plain []byte, tooCostly bool) {
+	if e.cost += zstdBlockCost * packed.Blocks(data); e.cost > MaxRecordCost {
+		e.cost = MaxRecordCost
+		return nil, true
+	}
 	plain, err := packed.Decompress(data)
 	if err != nil {
 		e.cost += packed.MaxDataBytes // it may have failed only at the limit
-		return nil
+		return nil, false
 	}
 	e.cost += len(plain)
-	return plain
+	return plain, false
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/packing"
-	"github.com/runnel-io/runnel/internal/recordgen"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -127,25 +126,10 @@ func TestExamineStopsAtItsLimit(t *testing.T) {
 	}
 }
 
-// BenchmarkExamine reports the cost that a second of work is charged. No pattern should get it much cheaper than events do.
-func BenchmarkExamine(b *testing.B) {
-	cases := costly()
-	cases["event"] = [2]string{`{"data":{"type":["purchase"]}}`, string(recordgen.Events().Append(nil, recordgen.NewState(1)))}
-	for name, c := range cases {
-		b.Run(name, func(b *testing.B) {
-			p, r := mustParse(b, c[0]), stream.Record{Data: []byte(c[1])}
-			for b.Loop() {
-				_, cost := Examine(r, p)
-				b.SetBytes(int64(cost))
-			}
-		})
-	}
-}
-
 func FuzzValidJSON(f *testing.F) {
 	for _, seed := range []string{
 		``, ` `, `{}`, `[]`, `[}`, `{]`, `[1,]`, `{"a":1,}`, `{"a" 1}`, `{1:1}`, `[[],{}] `, `1 2`, `[1]]`, `-`, `-0.1E+2`, `01`, `1.`, `1e`, `tru`, `nul`,
-		`"\u12aF\n"`, `"\u12"`, `"\x"`, `"\`, "\"a tab \t in a string\"", "\"no UTF-8: \xff\xa2\xdc\"", `{"name": "more than \"eight\" bytes", "b": [null, false]}`,
+		`"\u12aF\n"`, `"\u12"`, `"\u12aG"`, `"\u@000"`, `"\x"`, `"\`, "\"a tab \t in a string\"", "\"no UTF-8: \xff\xa2\xdc\"", `{"name": "more than \"eight\" bytes", "b": [null, false]}`,
 		strings.Repeat("[", maxDepth) + strings.Repeat("]", maxDepth), strings.Repeat("[", maxDepth+1) + strings.Repeat("]", maxDepth+1),
 	} {
 		f.Add([]byte(seed))

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/big"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // scalar is a JSON value other than an object or array.
@@ -20,15 +20,23 @@ type scalar struct {
 	isString, isNumber bool
 }
 
-func parseScalar(value []byte) scalar {
+// scanScalar leaves a number unparsed.
+func scanScalar(value []byte) scalar {
 	switch value[0] {
 	case '"':
 		return scalar{text: string(unquote(value)), isString: true}
 	case 't', 'f', 'n':
 		return scalar{text: string(value)}
 	}
-	number, _ := strconv.ParseFloat(string(value), 64) // infinite if out of range
-	return scalar{text: string(value), number: number, isNumber: true}
+	return scalar{text: string(value), isNumber: true}
+}
+
+// parsed returns s with its number, if it is one.
+func (s scalar) parsed() scalar {
+	if s.isNumber {
+		s.number, _ = strconv.ParseFloat(s.text, 64) // infinite if out of range
+	}
+	return s
 }
 
 // equal compares numbers by value.
@@ -39,8 +47,8 @@ func (s scalar) equal(o scalar) bool {
 	return s == o
 }
 
-// Numbers from exactBelow on may need an exact comparison, whose work is exactWork.
-const exactBelow, exactWork = 1 << 53, 1024
+// Numbers from exactBelow on may need an exact comparison.
+const exactBelow = 1 << 53
 
 // compare orders two numbers, of which one is finite. Large ones are compared exactly, because a
 // float64 confuses neighboring IDs.
@@ -49,25 +57,41 @@ func (s scalar) compare(o scalar) int {
 	if s.number != o.number || math.Abs(s.number) < exactBelow || max(len(s.text), len(o.text)) > maxDigits {
 		return cmp.Compare(s.number, o.number)
 	}
-	a, _ := new(big.Rat).SetString(s.text) // both are short and finite JSON numbers
-	b, _ := new(big.Rat).SetString(o.text)
-	return a.Cmp(b)
-}
-
-// rule is an entry in a field's list, with an estimate of the work that testing it takes.
-type rule struct {
-	test        func(scalar) bool
-	comparisons int // or their equivalent
-	workPerByte int // of a string
-}
-
-func newRule(test func(scalar) bool) rule { return rule{test: test, comparisons: 1} }
-
-func (r rule) work(s scalar) int {
-	if s.isNumber && math.Abs(s.number) >= exactBelow {
-		return r.comparisons * exactWork
+	// The two round to one float64, so their digits line up, unless a power of ten lies between them.
+	a, b := significantDigits(s.text), significantDigits(o.text)
+	order := strings.Compare(a, b)
+	if min(a[0], b[0]) == '1' && max(a[0], b[0]) == '9' {
+		order = -order
 	}
-	return r.comparisons*ruleWork + r.workPerByte*len(s.text)
+	return order * cmp.Compare(s.number, 0)
+}
+
+func significantDigits(number string) string {
+	return strings.Trim(strings.Replace(strings.TrimPrefix(number[:exponentAt(number)], "-"), ".", "", 1), "0")
+}
+
+// rule is an entry in a field's list.
+type rule struct {
+	test      func(scalar) bool
+	work      func(scalar) int // of test
+	onNumbers bool             // test needs a number to be parsed
+}
+
+func plainRule(test func(scalar) bool) rule {
+	return rule{test: test, work: func(scalar) int { return ruleWork }}
+}
+
+func numberRule(test func(scalar) bool, comparisons int) rule {
+	return rule{test: test, onNumbers: true, work: func(s scalar) int {
+		if math.Abs(s.number) >= exactBelow {
+			return comparisons * exactWork
+		}
+		return comparisons * ruleWork
+	}}
+}
+
+func onNumbers(rules []rule) bool {
+	return slices.ContainsFunc(rules, func(r rule) bool { return r.onNumbers })
 }
 
 func compileRules(list []any) (rules []rule, ifAbsent bool, err error) {
@@ -84,7 +108,7 @@ func compileRules(list []any) (rules []rule, ifAbsent bool, err error) {
 			if !ok {
 				err = errors.New("exists takes true or false")
 			}
-			r, ifAbsent = newRule(func(scalar) bool { return exists }), ifAbsent || !exists
+			r, ifAbsent = plainRule(func(scalar) bool { return exists }), ifAbsent || !exists
 		case "numeric":
 			r, err = numeric(operand)
 		case "anything-but":
@@ -115,7 +139,11 @@ func literal(item any) (rule, error) {
 	if err != nil || text[0] == '{' || text[0] == '[' {
 		return rule{}, errors.New("expected a string, number, boolean or null, or an object with one operator")
 	}
-	return newRule(parseScalar(text).equal), nil
+	want := scanScalar(text).parsed()
+	if want.isNumber {
+		return numberRule(want.equal, 1), nil
+	}
+	return plainRule(want.equal), nil
 }
 
 func anythingBut(item any) (_ rule, err error) {
@@ -139,12 +167,16 @@ func anythingBut(item any) (_ rule, err error) {
 		}
 	}
 	return rule{
-		test:        func(s scalar) bool { return !slices.ContainsFunc(excluded, func(r rule) bool { return r.test(s) }) },
-		comparisons: len(list) * excluded[0].comparisons, workPerByte: len(list) * slices.MaxFunc(excluded, byWorkPerByte).workPerByte,
+		test:      func(s scalar) bool { return !slices.ContainsFunc(excluded, func(r rule) bool { return r.test(s) }) },
+		onNumbers: onNumbers(excluded),
+		work: func(s scalar) (sum int) {
+			for _, r := range excluded {
+				sum += r.work(s)
+			}
+			return sum
+		},
 	}, nil
 }
-
-func byWorkPerByte(a, b rule) int { return a.workPerByte - b.workPerByte }
 
 // comparison is an operator of a numeric rule, as the outcomes that it accepts, and its operand.
 type comparison struct {
@@ -171,19 +203,19 @@ func numeric(operand any) (rule, error) {
 		if err != nil || !slices.Contains([]string{"<", "<=", "=", ">=", ">"}, operator) {
 			return rule{}, invalid
 		}
-		all = append(all, comparison{operator[0] == '<', strings.HasSuffix(operator, "="), operator[0] == '>', parseScalar([]byte(number))})
+		all = append(all, comparison{operator[0] == '<', strings.HasSuffix(operator, "="), operator[0] == '>', scanScalar([]byte(number)).parsed()})
 	}
 	low, high := all[0], all[len(all)-1]
 	if len(all) == 2 && !(low.greater && high.less && low.bound.compare(high.bound) < 0) {
 		return rule{}, invalid
 	}
-	return newRule(func(s scalar) bool { return s.isNumber && low.accepts(s) && high.accepts(s) }), nil
+	return numberRule(func(s scalar) bool { return s.isNumber && low.accepts(s) && high.accepts(s) }, 2), nil
 }
 
-func stringRule(operator string, operand any) (_ rule, err error) {
-	r, fold := rule{comparisons: 2}, func(s string) string { return s }
+func stringRule(operator string, operand any) (r rule, err error) {
+	fold, work := func(s string) string { return s }, func(string) int { return 0 }
 	if inner, value := operation(operand); inner == "equals-ignore-case" && (operator == "prefix" || operator == "suffix") {
-		fold, operand, r.workPerByte = strings.ToLower, value, 16
+		fold, operand, work = strings.ToLower, value, foldWork
 	}
 	want, isString := operand.(string)
 	want = fold(want)
@@ -195,12 +227,13 @@ func stringRule(operator string, operand any) (_ rule, err error) {
 		matches = func(s string) bool { return strings.HasSuffix(fold(s), want) }
 	case "equals-ignore-case":
 		matches = func(s string) bool { return strings.EqualFold(s, want) }
+		work = func(s string) int { return foldWork(s[:min(len(s), utf8.UTFMax*len(want))]) }
 	case "wildcard":
 		matches, err = wildcard(want)
-		r.workPerByte = 2
+		work = func(s string) int { return wildcardWork(want, s) }
 	case "cidr":
 		matches, err = cidr(want)
-		r.comparisons, r.workPerByte = 16, 1
+		work = func(s string) int { return addressWork + 2*len(s) }
 	default:
 		return r, fmt.Errorf("unknown operator %q", operator)
 	}
@@ -208,6 +241,7 @@ func stringRule(operator string, operand any) (_ rule, err error) {
 		return r, fmt.Errorf("%s takes a string", operator)
 	}
 	r.test = func(s scalar) bool { return s.isString && matches(s.text) }
+	r.work = func(s scalar) int { return 2*ruleWork + work(s.text) }
 	return r, err
 }
 
@@ -217,6 +251,9 @@ func cidr(text string) (func(string) bool, error) {
 		return nil, fmt.Errorf("cidr takes a network such as 10.0.0.0/24, not %q", text)
 	}
 	return func(s string) bool {
+		if strings.Contains(s, "%") { // no network contains an address with a zone, and parsing one is slow
+			return false
+		}
 		address, err := netip.ParseAddr(s)
 		return err == nil && network.Contains(address)
 	}, nil

@@ -98,13 +98,15 @@ func stringEnd(b []byte, i int) int {
 			return -1
 		case strings.IndexByte(`"\/bfnrt`, b[i+1]) >= 0:
 			i += 2
-		case b[i+1] == 'u' && i+6 <= len(b) && len(bytes.TrimLeft(b[i+2:i+6], "0123456789abcdefABCDEF")) == 0:
+		case b[i+1] == 'u' && i+6 <= len(b) && isHex(b[i+2]) && isHex(b[i+3]) && isHex(b[i+4]) && isHex(b[i+5]):
 			i += 6
 		default:
 			return -1
 		}
 	}
 }
+
+func isHex(c byte) bool { return c-'0' <= 9 || (c|0x20)-'a' <= 5 }
 
 // plainEnd skips the bytes of a string other than quotes, backslashes and control characters, eight at a time.
 func plainEnd(b []byte, i int) int {

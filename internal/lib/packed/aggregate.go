@@ -35,6 +35,7 @@ const (
 type Aggregate struct {
 	message       []byte
 	keys, records int
+	fields        int
 }
 
 // ParseAggregate checks an aggregate without allocating memory. It returns false if data is not one,
@@ -48,19 +49,21 @@ func ParseAggregate(data []byte) (Aggregate, bool) {
 		return Aggregate{}, false
 	}
 	ok, lastKey := true, uint64(0)
-	err := fields(a.message, func(num protowire.Number, _ uint64, b []byte) {
+	count, err := fields(a.message, func(num protowire.Number, _ uint64, b []byte) {
 		switch num {
 		case KeyTable:
 			a.keys++
 			ok = ok && len(b) <= MaxKeyBytes && utf8.Valid(b)
 		case RecordList:
 			a.records++
-			key, _, err := decodeRecord(b)
+			key, _, inner, err := decodeRecord(b)
+			a.fields += inner
 			ok, lastKey = ok && err == nil, max(lastKey, key)
 		}
 	})
+	a.fields += count
 	if !ok || err != nil || a.records == 0 || lastKey >= uint64(a.keys) || max(a.keys, a.records) > MaxRecords {
-		return Aggregate{}, false
+		return Aggregate{fields: a.fields}, false
 	}
 	return a, true
 }
@@ -68,27 +71,31 @@ func ParseAggregate(data []byte) (Aggregate, bool) {
 // Len returns the number of records.
 func (a Aggregate) Len() int { return a.records }
 
+// Fields returns how many protobuf fields ParseAggregate has read, even if it failed. The time that
+// parsing takes depends on this more than on the size.
+func (a Aggregate) Fields() int { return a.fields }
+
 // All yields the partition key and the data of each record.
 func (a Aggregate) All() iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		keys, more := make([]string, 0, a.keys), true
-		_ = fields(a.message, func(num protowire.Number, _ uint64, b []byte) { // ParseAggregate has checked it
+		_, _ = fields(a.message, func(num protowire.Number, _ uint64, b []byte) { // ParseAggregate has checked it
 			if num == KeyTable {
 				keys = append(keys, string(b))
 			}
 		})
-		_ = fields(a.message, func(num protowire.Number, _ uint64, b []byte) {
+		_, _ = fields(a.message, func(num protowire.Number, _ uint64, b []byte) {
 			if num == RecordList && more {
-				key, data, _ := decodeRecord(b)
+				key, data, _, _ := decodeRecord(b)
 				more = yield(keys[key], data)
 			}
 		})
 	}
 }
 
-// decodeRecord returns a record's data and the index of its key.
-func decodeRecord(message []byte) (key uint64, data []byte, err error) {
-	err = fields(message, func(num protowire.Number, v uint64, b []byte) {
+// decodeRecord returns the index of a record's key, its data and the number of its fields.
+func decodeRecord(message []byte) (key uint64, data []byte, count int, err error) {
+	count, err = fields(message, func(num protowire.Number, v uint64, b []byte) {
 		switch num {
 		case KeyIndex:
 			key = v
@@ -96,17 +103,17 @@ func decodeRecord(message []byte) (key uint64, data []byte, err error) {
 			data = b
 		}
 	})
-	return key, data, err
+	return key, data, count, err
 }
 
 var errMalformed = errors.New("malformed message")
 
-// fields calls each for every field of a message.
-func fields(msg []byte, each func(num protowire.Number, v uint64, b []byte)) error {
+// fields calls each for every field of a message, and counts them. Each byte of a group counts as a field.
+func fields(msg []byte, each func(num protowire.Number, v uint64, b []byte)) (count int, _ error) {
 	for len(msg) > 0 {
 		num, typ, n := protowire.ConsumeTag(msg)
 		if n < 0 {
-			return errMalformed
+			return count + len(msg), errMalformed
 		}
 		msg = msg[n:]
 		var v uint64
@@ -118,12 +125,13 @@ func fields(msg []byte, each func(num protowire.Number, v uint64, b []byte)) err
 			b, n = protowire.ConsumeBytes(msg)
 		default:
 			n = protowire.ConsumeFieldValue(num, typ, msg)
+			count += max(0, n)
 		}
 		if n < 0 {
-			return errMalformed
+			return count + len(msg), errMalformed
 		}
 		each(num, v, b[:len(b):len(b)])
-		msg = msg[n:]
+		msg, count = msg[n:], count+1
 	}
-	return nil
+	return count, nil
 }

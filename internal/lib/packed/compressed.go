@@ -27,3 +27,27 @@ func Compressed(data []byte) bool { return len(data) > len(Mark) && string(data[
 
 // Decompress expands data for which Compressed is true.
 func Decompress(data []byte) ([]byte, error) { return decoder().DecodeAll(data[len(Mark):], nil) }
+
+// Blocks counts the zstd blocks of data for which Compressed is true, up to the first invalid frame.
+func Blocks(data []byte) (n int) {
+	skip := func(bytes uint32) { data = data[min(uint64(bytes), uint64(len(data))):] }
+	for {
+		var h zstd.Header
+		if h.Decode(data) != nil {
+			return n
+		}
+		skip(uint32(h.HeaderSize))
+		skip(h.SkippableSize)
+		for last := h.Skippable; !last && len(data) >= 3; n++ {
+			header := uint32(data[0]) | uint32(data[1])<<8 | uint32(data[2])<<16
+			size := header >> 3
+			if last = header&1 == 1; header>>1&3 == 1 { // a run of one byte
+				size = 1
+			}
+			skip(3 + size)
+		}
+		if h.HasCheckSum {
+			skip(4)
+		}
+	}
+}
