@@ -42,7 +42,7 @@ func (c Copier) Write(ctx context.Context, name string, id stream.StreamID, grou
 
 // WriteFiltered is Write that also gives the group a filter, or removes it if pattern is empty.
 func (c Copier) WriteFiltered(ctx context.Context, name string, id stream.StreamID, group, pattern string, at []mirror.Checkpoint) error {
-	pattern, err := c.svc.admitFilter(ctx, name, group, pattern)
+	pattern, err := c.svc.admitFilter(ctx, group, pattern)
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package coordinator
 import (
 	"context"
 
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/core/filter"
@@ -20,7 +19,7 @@ var callSetFilter = cluster.Call[groupCall, cluster.Empty]{Name: "consumers.filt
 
 // admitFilter returns a pattern in its canonical form. It must run before a call is forwarded, because an
 // older coordinator would ignore the filter.
-func (svc *Service) admitFilter(ctx context.Context, name, group, pattern string) (string, error) {
+func (svc *Service) admitFilter(ctx context.Context, group, pattern string) (string, error) {
 	pattern, err := filter.Canonical(pattern)
 	switch {
 	case pattern == "":
@@ -28,19 +27,16 @@ func (svc *Service) admitFilter(ctx context.Context, name, group, pattern string
 	case servicegroup.Is(group):
 		return "", stream.Errorf(stream.CodeInvalidArgument, "consumer group %s belongs to a delivery stream or a trigger, and cannot have a filter", group)
 	}
-	if _, err := svc.groups.StreamNamed(ctx, name); err != nil { // a mistyped name must not finalize a single node
-		return "", err
-	}
-	return pattern, svc.cluster.RequireVersion(ctx, metadata.VersionStrictAuth, "a filter")
+	return pattern, svc.groups.CheckFilters(ctx)
 }
 
-// makeGroup returns the command that creates a group. One without a filter needs no new format.
-func makeGroup(of shardlog.ConsumerGroup, pattern string) shardlog.Command {
+// makeGroup returns the command that creates a group. For one with a filter, it finalizes a single node.
+func (svc *Service) makeGroup(ctx context.Context, of shardlog.ConsumerGroup, pattern string) (shardlog.Command, error) {
 	keep := shardlog.KeepGroup{Of: of, Make: true}
 	if pattern == "" {
-		return keep
+		return keep, nil
 	}
-	return shardlog.SetGroupFilter{KeepGroup: keep, Filter: pattern}
+	return shardlog.SetGroupFilter{KeepGroup: keep, Filter: pattern}, svc.groups.FinalizeForFilter(ctx)
 }
 
 // checkFilter rejects a member whose filter is not the group's.
@@ -66,7 +62,7 @@ func (t *session) checkFilter(ctx context.Context, pattern string) error {
 // SetFilter changes the filter of a consumer group, or removes it if pattern is empty. It fails with
 // CodeInUse if the group has members.
 func (svc *Service) SetFilter(ctx context.Context, name, group, pattern string) error {
-	pattern, err := svc.admitFilter(ctx, name, group, pattern)
+	pattern, err := svc.admitFilter(ctx, group, pattern)
 	if err != nil {
 		return err
 	}
@@ -98,6 +94,9 @@ func (t *session) setFilter(ctx context.Context, pattern string) error {
 	}
 	// A member whose session has expired could otherwise still store a checkpoint from the old filter.
 	if err := t.lease(ctx, shardlog.Owner{}, t.abandoned()); err != nil {
+		return err
+	}
+	if err := t.svc.groups.FinalizeForFilter(ctx); err != nil {
 		return err
 	}
 	a, err := t.data.Coalescer.Do(ctx, shardlog.SetGroupFilter{KeepGroup: shardlog.KeepGroup{Of: t.of}, Filter: pattern})

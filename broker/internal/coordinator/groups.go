@@ -143,7 +143,7 @@ func asRetryable(err error) error {
 
 // Heartbeat implements broker.Broker.Heartbeat, which documents it.
 func (svc *Service) Heartbeat(ctx context.Context, name, group string, beat Heartbeat) (_ GroupLeases, err error) {
-	if beat.Filter, err = svc.admitFilter(ctx, name, group, beat.Filter); err != nil {
+	if beat.Filter, err = svc.admitFilter(ctx, group, beat.Filter); err != nil {
 		return GroupLeases{}, err
 	}
 	return atCoordinator(ctx, svc, callHeartbeat, name, group, groupCall{Beat: beat})

@@ -217,7 +217,11 @@ func (t *session) create(ctx context.Context, c groupCall, begin stream.From, se
 	if _, err := t.reset(ctx, begin, seen); err != nil { // even to the trim horizon: the new epoch fences a late reset
 		return shardlog.GroupRecord{}, err
 	}
-	a, err := t.data.Coalescer.Do(ctx, makeGroup(t.of, c.Beat.Filter))
+	command, err := t.svc.makeGroup(ctx, t.of, c.Beat.Filter)
+	if err != nil {
+		return shardlog.GroupRecord{}, err
+	}
+	a, err := t.data.Coalescer.Do(ctx, command)
 	return a.Group, err
 }
 

@@ -10,11 +10,14 @@ import (
 // RestoreGroup creates a consumer group of a stream that is being restored, and leaves its
 // checkpoints as they are. It is idempotent.
 func (svc *Service) RestoreGroup(ctx context.Context, s *metadata.Stream, name, pattern string) error {
-	pattern, err := svc.admitFilter(ctx, s.Name, name, pattern)
+	pattern, err := svc.admitFilter(ctx, name, pattern)
 	if err != nil {
 		return err
 	}
-	of := shardlog.ConsumerGroup{Stream: s.ID, Name: name}
-	_, err = svc.groups.Do(ctx, svc.placement(s).groupFor(name), makeGroup(of, pattern), false)
+	command, err := svc.makeGroup(ctx, shardlog.ConsumerGroup{Stream: s.ID, Name: name}, pattern)
+	if err != nil {
+		return err
+	}
+	_, err = svc.groups.Do(ctx, svc.placement(s).groupFor(name), command, false)
 	return asRetryable(err)
 }

@@ -123,7 +123,7 @@ func (svc *Service) Finish(ctx context.Context, f Finish) (capped bool, err erro
 		return false, err
 	}
 	if len(f.GroupFilters)+len(f.ConsumerFilters) > 0 { // an older leader would ignore them
-		if err := svc.cluster.RequireVersion(ctx, metadata.VersionStrictAuth, "restoring a stream's filters"); err != nil {
+		if err := svc.deps.Groups.CheckFilters(ctx); err != nil {
 			return false, err
 		}
 	}
@@ -150,7 +150,7 @@ func (svc *Service) handleFinish(ctx context.Context, f Finish) (capped bool, er
 	}
 	for name, pattern := range f.ConsumerFilters {
 		all.Go(func() error {
-			return svc.restoreFilter(ctx, metadata.Resource{Stream: s.Name, Consumer: name}, pattern)
+			return svc.restoreFilter(ctx, s, name, pattern)
 		})
 	}
 	if err := all.Wait(); err != nil {
@@ -162,11 +162,18 @@ func (svc *Service) handleFinish(ctx context.Context, f Finish) (capped bool, er
 	return capped, svc.deps.Control.FinishRestoreLocal(ctx, &metadata.FinishRestore{Stream: s.ID, Endings: endings})
 }
 
-func (svc *Service) restoreFilter(ctx context.Context, consumer metadata.Resource, pattern string) error {
+func (svc *Service) restoreFilter(ctx context.Context, s *metadata.Stream, consumer, pattern string) error {
 	pattern, err := filter.Canonical(pattern)
-	if err == nil {
-		_, err = svc.deps.Control.ProposeSetting(ctx, &metadata.SetConsumerFilter{Resource: consumer, Pattern: pattern})
+	if err != nil || pattern == "" {
+		return err
 	}
+	if _, ok := s.Consumer(consumer, 0, svc.cluster.MetadataTimeMs()); !ok {
+		return invalid("there is a filter for consumer %.200q, which stream %s does not have", consumer, s.Name)
+	}
+	if err := svc.deps.Groups.FinalizeForFilter(ctx); err != nil {
+		return err
+	}
+	_, err = svc.deps.Control.ProposeSetting(ctx, &metadata.SetConsumerFilter{Resource: metadata.Resource{Stream: s.Name, Consumer: consumer}, Pattern: pattern})
 	return err
 }
 
