@@ -127,8 +127,10 @@ type SubscriptionEvent struct {
 	Children []ChildShard
 	// Expired describes the records that expired before Blocks, if the subscription asked for that.
 	Expired ExpiredRange
+	// Filtered means that the subscription has or has had a filter, so Next can advance without any Blocks.
+	Filtered bool
 	// Skipped counts the records that filters have skipped since the subscription started, and NotJSON
-	// those among them whose data is not JSON. With a filter, Next can advance without any Blocks.
+	// those among them whose data is not JSON.
 	Skipped, NotJSON uint64
 }
 

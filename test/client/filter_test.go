@@ -255,7 +255,7 @@ func TestFiltersShareTheNodesScanRate(t *testing.T) {
 			t.Errorf("a reader without a filter finished after %v", took)
 		}
 		readers.Wait()
-		stats := n.Broker().FilterStats()[0]
+		stats := n.Broker().Filters().Stats()[0]
 		took, want := time.Since(begun).Seconds(), float64(stats.ScannedBytes)/rate
 		if stats.ScannedBytes < 2*2000*200 || took < want-1 || took > want+1 || stats.Delay == 0 {
 			t.Errorf("%+v took %.1f s, want %.1f", stats, took, want)
@@ -445,4 +445,77 @@ func TestFilterThatIsInvalidOrIgnoredFails(t *testing.T) {
 			})))
 		wantBoth(released, wanted, stream.CodeInvalidArgument, "does not support filters")
 	})
+}
+
+func TestNewSubscriptionsDoNotPileUpScans(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		const rate = 1 << 20
+		n, ctx := testcluster.Start(t, broker.Config{FilterRate: rate}), t.Context()
+		c := n.Client(t)
+		testcluster.Create(t, c, "s", 1)
+		putInto(t, c, 0, 1, packing.Compress([]byte(`{"wanted": true}`+strings.Repeat(" ", rate)))) // a second's worth
+		subscribe := func() *broker.Subscription {
+			sub, err := n.Broker().SubscribeOn(ctx, "s", stream.ShardName(0), stream.From{Kind: stream.TrimHorizon}, broker.Terms{Filter: wanted})
+			must(t, err)
+			return sub
+		}
+		subs := make([]*broker.Subscription, 50)
+		for i := range subs {
+			subs[i] = subscribe()
+		}
+		for i, sub := range subs {
+			e, err := sub.Next(ctx, 1<<20)
+			must(t, err)
+			if waits := len(e.Blocks) == 0 && e.MillisBehind > 0 && sub.Idle().MillisBehind > 0; waits != (i > 0) || !e.Filtered {
+				t.Errorf("subscription %d got %d blocks, %d ms behind", i, len(e.Blocks), e.MillisBehind)
+			}
+			sub.Close()
+		}
+		begun := time.Now() // of the simulation
+		sub, err := c.Subscribe(ctx, "s", stream.ShardName(0), client.Horizon(), client.WithFilter(wanted))
+		must(t, err)
+		defer sub.Close()
+		if next(t, sub, 1); time.Since(begun) < time.Second/2 || time.Since(begun) > 2*time.Second {
+			t.Errorf("the next subscription waited for %v, and one scan is worth a second", time.Since(begun))
+		}
+	})
+}
+
+func TestOnlyStoringAFilterFinalizesASingleNode(t *testing.T) {
+	t.Parallel()
+	for name, store := range map[string]func(context.Context, *client.Client) error{
+		"a new group": func(ctx context.Context, c *client.Client) error {
+			return errorOf(c.Heartbeat(ctx, "s", client.Heartbeat{Group: "new", Member: "m", Filter: wanted}))
+		},
+		"a group":    func(ctx context.Context, c *client.Client) error { return c.SetGroupFilter(ctx, "s", "idle", wanted) },
+		"a consumer": func(ctx context.Context, c *client.Client) error { return c.SetConsumerFilter(ctx, "s", "app", wanted) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			testnet.Simulate(t, func(t *testing.T) {
+				n := testcluster.StartCluster(t, 1, func(cfg *node.Config) { cfg.Broker.Supports = metadata.VersionRepair })[0]
+				n.Stop()
+				n.Restart(func(cfg *node.Config) { cfg.Broker.Supports = 0 })
+				c, b, ctx := n.Client(t), n.Broker(), t.Context()
+				testcluster.Create(t, c, "s", 1)
+				must(t, errorOf(b.RegisterConsumer(ctx, "s", "app", nil)))
+				must(t, b.CreateConsumerGroup(ctx, "s", "idle", stream.From{Kind: stream.Latest}))
+				must(t, errorOf(c.Heartbeat(ctx, "s", client.Heartbeat{Group: "busy", Member: "m"})))
+
+				wantError(t, errorOf(c.Heartbeat(ctx, "s", client.Heartbeat{Group: "idle", Member: "m", Filter: wanted})), stream.CodeInvalidArgument, "has no filter")
+				wantError(t, c.SetGroupFilter(ctx, "s", "missing", wanted), stream.CodeNotFound, "missing")
+				wantError(t, c.SetGroupFilter(ctx, "s", "busy", wanted), stream.CodeInUse, "members")
+				wantError(t, c.SetConsumerFilter(ctx, "s", "missing", wanted), stream.CodeNotFound, "missing")
+				wantError(t, b.GroupCopier().WriteFiltered(ctx, "s", 0, "idle", wanted, nil), stream.CodeFenced, "copy")
+				must(t, errorOf(b.Heartbeat(ctx, "s", "missing", broker.Heartbeat{Member: "m", Filter: wanted, Leave: true})))
+				must(t, errorOf(c.Subscribe(ctx, "s", stream.ShardName(0), client.Latest(), client.WithFilter(wanted))))
+				if v := b.Topology().Version; v != metadata.VersionRepair {
+					t.Errorf("calls that stored no filter led to format version %d", v)
+				}
+				if must(t, store(ctx, c)); b.Topology().Version != metadata.VersionStrictAuth {
+					t.Errorf("a filter was stored in format version %d", b.Topology().Version)
+				}
+			})
+		})
+	}
 }

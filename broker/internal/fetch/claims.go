@@ -175,7 +175,6 @@ func (svc *Service) subscribeFor(ctx context.Context, of metadata.Resource, shar
 		s.Close()
 		return nil, err
 	}
-	s.queueForScans()
 	if svc.throttle.Enabled() && !t.Unlimited {
 		s.pace = svc.throttle.Pace(s.r.Shard.ID, throttle.Consumer{Name: c.Name, CreatedSec: c.CreatedSec})
 	}

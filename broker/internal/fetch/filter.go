@@ -14,6 +14,9 @@ import (
 // of plain records reaches neither, but records can expand, and each run of matches needs a block.
 const maxScanCost, maxScanBlocks = 4 << 20, 4096
 
+// runCost is the cost of building a block for a run of matches, beyond that of its records.
+const runCost = 64
+
 // filtering is the state of a subscription that has a filter, or has had one.
 type filtering struct {
 	own, attached *filter.Pattern // the subscriber's and the registered consumer's; either may be nil
@@ -22,7 +25,7 @@ type filtering struct {
 	// small message to a slow subscriber would keep a whole read in memory.
 	arena borrow.Arena
 
-	notBefore time.Duration   // of the next read, on the monotonic clock
+	turn      scanTurn
 	countFrom stream.Position // records before it have been counted, and may be read again after Rewind
 	counts    filterCounts    // of the subscription
 	counters  *filterCounters // of the node
@@ -31,15 +34,14 @@ type filtering struct {
 func (f *filtering) active() bool { return f != nil && (f.own != nil || f.attached != nil) }
 
 // checkFilterVersion keeps subscribers from depending on filters while a node may still be rolled back.
-// A single node has no such risk, and a reader must not raise its format version.
 func (svc *Service) checkFilterVersion(ctx context.Context, pattern string) error {
-	if pattern == "" || svc.cluster.Standalone() {
+	if pattern == "" {
 		return nil
 	}
 	if _, err := filter.Parse(pattern); err != nil {
 		return err
 	}
-	return svc.cluster.RequireVersion(ctx, metadata.VersionStrictAuth, "a filter")
+	return svc.groups.CheckFilters(ctx)
 }
 
 // learnFilters waits briefly for the current metadata, so that a subscription which follows a change of its
@@ -91,28 +93,31 @@ func (s *Subscription) startFiltering() *filtering {
 	return s.filter
 }
 
-// queueForScans makes a new subscription wait for earlier scans, or reconnecting would evade the limit. It
-// must not be called later: a caller that has found Rest to be 0 would take the wait for the end of the shard.
-func (s *Subscription) queueForScans() {
-	if s.filter != nil {
-		s.filter.notBefore = s.svc.scans.book(s.svc.cluster.Elapsed(), 0)
-	}
-}
-
 func (s *Subscription) stopFiltering() {
 	if f := s.filter; f != nil {
 		s.svc.patterns.release(f.own)
 		s.svc.patterns.release(f.attached)
+		s.svc.scans.settle(&f.turn, s.svc.cluster.Elapsed(), 0, false)
 		f.own, f.attached = nil, nil
 	}
 }
 
-// scanWait returns how long the node's limit on scans delays the next read.
+// scanWait returns how long the node's limit on scans delays the next read, at least. Once it is 0, it stays
+// so until that read: a caller that has found Rest to be 0 would take a wait for the end of the shard.
 func (s *Subscription) scanWait() time.Duration {
-	if !s.filter.active() {
+	if !s.filter.active() || !s.filter.turn.waiting {
 		return 0
 	}
-	return max(0, s.filter.notBefore-s.svc.cluster.Elapsed())
+	return s.askForTurn()
+}
+
+func (s *Subscription) askForTurn() (wait time.Duration) {
+	f, now := s.filter, s.svc.cluster.Elapsed()
+	waited := f.turn.waiting
+	if wait = s.svc.scans.ask(&f.turn, now); wait == 0 && waited {
+		f.counters.add(filterCounts{}, 0, now-f.turn.since)
+	}
+	return wait
 }
 
 // arena returns the memory for the next read, given the caller's.
@@ -131,7 +136,8 @@ func (s *Subscription) releaseArena() {
 }
 
 // filtered reduces a part, past which the subscription has just advanced, to the selected records.
-// If the scan ends early, the subscription moves back to the first record that it has not examined.
+// If the scan ends early or must wait for its turn, the subscription moves back to the first record that it
+// has not examined.
 func (s *Subscription) filtered(p Part) (Part, error) {
 	f := s.filter
 	if !f.active() || len(p.Blocks) == 0 {
@@ -143,6 +149,11 @@ func (s *Subscription) filtered(p Part) (Part, error) {
 			scan.patterns = append(scan.patterns, pattern)
 		}
 	}
+	if s.askForTurn() > 0 {
+		scan.rest, scan.restArrivedMs = p.Blocks[0].First, p.Blocks[0].Block.Header().ArrivedMs
+	} else {
+		defer func() { s.svc.scans.settle(&f.turn, s.svc.cluster.Elapsed(), scan.cost, s.behind) }()
+	}
 	for i := 0; i < len(p.Blocks) && scan.rest == 0; i++ {
 		if err := scan.block(&p.Blocks[i]); err != nil {
 			s.Rewind(p.Blocks[0].First)
@@ -153,10 +164,9 @@ func (s *Subscription) filtered(p Part) (Part, error) {
 		s.Rewind(scan.rest)
 		p.MillisBehind, p.Ended, p.Children = max(1, p.MillisBehind, s.svc.cluster.NowMs()-scan.restArrivedMs), false, nil
 	}
-	now := s.svc.cluster.Elapsed()
-	f.notBefore, f.countFrom = s.svc.scans.book(now, scan.cost), max(f.countFrom, s.next)
+	f.countFrom = max(f.countFrom, s.next)
 	f.counts.add(scan.counts)
-	f.counters.add(scan.counts, scan.cost, f.notBefore-now)
+	f.counters.add(scan.counts, scan.cost, 0)
 	return p, nil
 }
 
@@ -209,6 +219,6 @@ func (s *scan) endRun(in *stream.ReadBlock, next stream.Position) (err error) {
 	}
 	h.First = out.First
 	_, out.Block, err = in.Block.AppendDerived(nil, h, s.run)
-	s.selected, s.run = append(s.selected, out), s.run[:0]
+	s.selected, s.run, s.cost = append(s.selected, out), s.run[:0], s.cost+runCost
 	return err
 }

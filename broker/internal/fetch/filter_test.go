@@ -2,10 +2,14 @@ package fetch
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/internal/core/filter"
+	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -62,5 +66,29 @@ func TestScanKeepsOriginsAndBoundsItsBlocks(t *testing.T) {
 	}
 	if len(s.selected) != maxScanBlocks || s.rest != stream.Position(first+i) {
 		t.Errorf("%d blocks up to record %d, and the rest begins at %d", len(s.selected), i, s.rest)
+	}
+}
+
+func TestScanLimitGivesEqualTurnsAtItsRate(t *testing.T) {
+	const rate, rounds = 128 << 20, 20
+	rng, limit := rand.New(rand.NewPCG(testenv.Seed(t), 1)), scanLimit{bytesPerSecond: rate}
+	turns, scans, wakes := make([]scanTurn, 50), make([]int, 50), make([]time.Duration, 50)
+	var now time.Duration
+	for total, n := 0, 0; n < rounds*len(turns); {
+		i := slices.Index(wakes, slices.Min(wakes))
+		now = wakes[i]
+		wait := limit.ask(&turns[i], now)
+		if wait == 0 {
+			cost := 1 + rng.IntN(maxScanCost<<(i%4))
+			limit.settle(&turns[i], now, cost, true)
+			total, scans[i], n = total+cost, scans[i]+1, n+1
+			if ahead := limit.timeFor(total) - now; ahead < -time.Second || ahead > time.Second {
+				t.Fatalf("after %v, the scans are %v ahead of the rate", now, ahead)
+			}
+		}
+		wakes[i] = now + wait + time.Duration(rng.IntN(100))*time.Microsecond
+	}
+	if slices.Min(scans) < rounds-3 {
+		t.Errorf("turns: %v", scans)
 	}
 }

@@ -9,16 +9,22 @@ import (
 )
 
 const (
-	// scanRatePerCPU is the default limit on scans in bytes per second. It takes about a sixth of a CPU,
-	// and a third with the most costly patterns.
+	// scanRatePerCPU is the default limit on scans in bytes per second. Matching takes about a sixth of a CPU
+	// at that rate, and up to about half with the slowest inputs of package filter's BenchmarkCPUPerCost.
 	scanRatePerCPU = 64 << 20
 	// scanBurst is how much unused time the limit saves up.
 	scanBurst = 100 * time.Millisecond
+	// A subscription that has waited for some time may scan while the debt is 1/scanSeniority of that time.
+	scanSeniority = 16
 )
 
-// scanLimit holds all filters of a node to one rate. A scan is charged afterwards, by booking its cost on a
-// shared timeline, and its subscription reads again when that booking ends. Subscriptions therefore take
-// turns; with a token bucket, all would wake together when its debt is paid. It is safe for concurrent use.
+// scanLimit holds all filters of a node to one rate, by booking the cost of scans on a shared timeline. The
+// cost is known only afterwards, so a scan starts by booking a deposit, and cannot start while the timeline
+// is in debt. The debt therefore does not grow with the number of subscriptions.
+//
+// A subscription that waits books nothing, so it leaves nothing behind if it disconnects. The longer it has
+// waited, the more debt it may ignore, which gives turns in about the order of arrival without a queue.
+// It is safe for concurrent use.
 type scanLimit struct {
 	bytesPerSecond float64
 
@@ -26,12 +32,48 @@ type scanLimit struct {
 	booked time.Duration // the end of the last booking, on the monotonic clock
 }
 
-// book returns the time from which the caller may scan again. It is not before now.
-func (l *scanLimit) book(now time.Duration, cost int) time.Duration {
+// scanTurn is a subscription's state in a scanLimit. The zero value neither waits nor has a deposit.
+type scanTurn struct {
+	waiting, granted bool
+	since, due       time.Duration // when it began to wait, and when it should ask again
+}
+
+func (l *scanLimit) timeFor(cost int) time.Duration {
+	return time.Duration(float64(cost) / l.bytesPerSecond * float64(time.Second))
+}
+
+// deposit is small enough for several scans to run at once at any rate.
+func (l *scanLimit) deposit() time.Duration { return min(l.timeFor(maxScanCost), scanBurst/4) }
+
+// ask grants a turn, or returns when to ask again. A turn stays granted until settle.
+func (l *scanLimit) ask(t *scanTurn, now time.Duration) (wait time.Duration) {
+	if t.granted {
+		return 0
+	}
+	if !t.waiting {
+		*t = scanTurn{waiting: true, since: now, due: now}
+	}
+	t.since += max(0, now-t.due) // a subscriber that stays away gains no seniority
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.booked = max(l.booked, now) + time.Duration(float64(cost)/l.bytesPerSecond*float64(time.Second))
-	return max(now, l.booked-scanBurst)
+	paid := l.booked - scanBurst
+	if t.due = paid - (paid-t.since)/scanSeniority; t.due > now {
+		return t.due - now
+	}
+	l.booked = max(l.booked, now) + l.deposit()
+	t.waiting, t.granted = false, true
+	return 0
+}
+
+// settle ends a turn, and replaces its deposit with the cost. If there is more to scan and the timeline is
+// in debt, the subscription begins to wait.
+func (l *scanLimit) settle(t *scanTurn, now time.Duration, cost int, more bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if t.granted {
+		l.booked = max(l.booked-l.deposit(), now) + l.timeFor(cost)
+	}
+	*t = scanTurn{waiting: more && l.booked-scanBurst > now, since: now, due: now}
 }
 
 // maxPatternsBytes limits the text of the distinct patterns in use. Compiled, they take up to 50 times as much.

@@ -28,20 +28,19 @@ type filterReader struct {
 	CreatedSec int64
 }
 
-// FilterStats is what the filters of a registered consumer have done since the node started. If Consumer
-// is empty, it covers the stream's other subscribers.
-type FilterStats struct {
-	Stream       string                  `json:"Stream"`
-	Consumer     string                  `json:"Consumer"`
-	Records      [filter.Verdicts]uint64 `json:"Records"` // by filter.Verdict
-	ScannedBytes uint64                  `json:"ScannedBytes"`
-	Delay        time.Duration           `json:"Delay"` // imposed by the limit on scans
-}
+// Filters is the part of the service that reports on filters.
+type Filters struct{ svc *Service }
+
+// Filters returns the part of the service that reports on filters.
+func (svc *Service) Filters() Filters { return Filters{svc} }
+
+// Check returns an error if filters must wait for `runnel cluster finalize`. It changes nothing.
+func (f Filters) Check(ctx context.Context) error { return f.svc.groups.CheckFilters(ctx) }
 
 // filterCounters is safe for concurrent use.
 type filterCounters struct {
 	mu    sync.Mutex
-	stats FilterStats
+	stats filter.Stats
 }
 
 func (c *filterCounters) add(counts filterCounts, cost int, delay time.Duration) {
@@ -55,13 +54,14 @@ func (c *filterCounters) add(counts filterCounts, cost int, delay time.Duration)
 func (svc *Service) countersOf(of filterReader) *filterCounters {
 	c, known := svc.filterCounters.LoadOrStore(of, &filterCounters{})
 	if !known {
-		svc.FilterStats() // a node that nobody scrapes must forget deleted readers too
+		svc.Filters().Stats() // a node that nobody scrapes must forget deleted readers too
 	}
 	return c.(*filterCounters)
 }
 
-// FilterStats returns this node's counters, and drops those of deleted streams and consumers.
-func (svc *Service) FilterStats() (all []FilterStats) {
+// Stats returns this node's counters, and drops those of deleted streams and consumers.
+func (f Filters) Stats() (all []filter.Stats) {
+	svc := f.svc
 	for key, value := range svc.filterCounters.Range {
 		of, c := key.(filterReader), value.(*filterCounters)
 		s, ok := svc.meta.StreamByID(of.Stream)
@@ -81,15 +81,16 @@ func (svc *Service) FilterStats() (all []FilterStats) {
 	return all
 }
 
-var callFilterStats = cluster.Call[string, []FilterStats]{Name: "filters.stats", Idempotent: true}
+var callFilterStats = cluster.Call[string, []filter.Stats]{Name: "filters.stats", Idempotent: true}
 
-func (svc *Service) handleFilterStats(_ context.Context, name string) ([]FilterStats, error) {
-	return slices.DeleteFunc(svc.FilterStats(), func(s FilterStats) bool { return s.Stream != name }), nil
+func (svc *Service) handleFilterStats(_ context.Context, name string) ([]filter.Stats, error) {
+	return slices.DeleteFunc(svc.Filters().Stats(), func(s filter.Stats) bool { return s.Stream != name }), nil
 }
 
-// FilteredRecords sums FilterStats.Records of a stream over all nodes, by consumer. partial means that a
+// Records sums filter.Stats.Records of a stream over all nodes, by consumer. partial means that a
 // node did not respond.
-func (svc *Service) FilteredRecords(ctx context.Context, name string) (byConsumer map[string][filter.Verdicts]uint64, partial bool) {
+func (f Filters) Records(ctx context.Context, name string) (byConsumer map[string][filter.Verdicts]uint64, partial bool) {
+	svc := f.svc
 	ctx, cancel := context.WithTimeout(ctx, cluster.QueryTimeout)
 	defer cancel()
 	nodes, topology := []string{""}, svc.meta.Topology()
@@ -98,7 +99,7 @@ func (svc *Service) FilteredRecords(ctx context.Context, name string) (byConsume
 			nodes = append(nodes, n.ID)
 		}
 	}
-	reports, errs := make([][]FilterStats, len(nodes)), make([]error, len(nodes))
+	reports, errs := make([][]filter.Stats, len(nodes)), make([]error, len(nodes))
 	var calls sync.WaitGroup
 	for i, node := range nodes {
 		calls.Go(func() { reports[i], errs[i] = cluster.AtNode(ctx, svc.cluster, node, callFilterStats, name) })

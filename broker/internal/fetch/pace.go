@@ -15,6 +15,7 @@ type charge struct {
 }
 
 // Rest returns how long the subscription's rate limit, or the node's limit on scans, will delay Next.
+// It may be positive again after that time, if another subscription has had its turn to scan.
 func (s *Subscription) Rest() time.Duration { return max(s.pace.Wait(), s.scanWait()) }
 
 // awaitPace waits until the rate limit allows a read.

@@ -129,7 +129,6 @@ func (svc *Service) SubscribeOn(ctx context.Context, name, shard string, from st
 		s.Close()
 		return nil, err
 	}
-	s.queueForScans()
 	s.maxStale, s.reportExpired, s.acceptCompressed = t.MaxStale, t.ReportExpired, t.AcceptCompressed
 	s.acceptVector = compression.AcceptsVector(ctx)
 	if t.Consumer == "" && t.LimitAnonymous {
@@ -390,7 +389,8 @@ func (s *Subscription) event(p Part) stream.SubscriptionEvent {
 	return stream.SubscriptionEvent{
 		Shard: s.shard, Blocks: p.Blocks, Continuation: s.continuation(), Next: s.next,
 		MillisBehind: p.MillisBehind, StaleMs: s.staleMs(), Forwarded: s.forwarded, Ended: p.Ended, Children: p.Children,
-		Expired: p.Expired, Skipped: counts[filter.Unmatched] + counts[filter.NotJSON], NotJSON: counts[filter.NotJSON],
+		Expired: p.Expired, Filtered: s.filter != nil,
+		Skipped: counts[filter.Unmatched] + counts[filter.NotJSON], NotJSON: counts[filter.NotJSON],
 	}
 }
 
@@ -405,8 +405,15 @@ func (s *Subscription) continuation() stream.Sequence {
 	return seq.Gap()
 }
 
-// Idle returns an event without records, to keep an idle subscriber informed.
-func (s *Subscription) Idle() stream.SubscriptionEvent { return s.event(Part{}) }
+// Idle returns an event without records, to keep an idle subscriber informed. Its MillisBehind is 1 if
+// records wait for the limit on scans, and otherwise 0.
+func (s *Subscription) Idle() stream.SubscriptionEvent {
+	e := s.event(Part{})
+	if f := s.filter; f.active() && s.behind && (f.turn.waiting || f.turn.granted) {
+		e.MillisBehind = 1
+	}
+	return e
+}
 
 // FollowsWrites reports whether the subscription is near the end of a shard that has had a write within
 // the last two seconds. It is false if this node has no replica of the shard.

@@ -51,7 +51,7 @@ func (s *filterServer) ListFilters(ctx context.Context, req *runnelv1.ListFilter
 	if err != nil {
 		return nil, wire.Status(err)
 	}
-	counts, partial := s.broker.FilteredRecords(ctx, req.GetStream())
+	counts, partial := s.broker.Filters().Records(ctx, req.GetStream())
 	resp := &runnelv1.ListFiltersResponse{Others: countsMessage(counts[""]), Partial: partial}
 	for _, c := range consumers {
 		resp.Consumers = append(resp.Consumers, &runnelv1.ConsumerFilter{Consumer: c.Name, Pattern: c.Filter, Counts: countsMessage(counts[c.Name])})

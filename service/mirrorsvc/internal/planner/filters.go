@@ -33,7 +33,7 @@ func (f *follower) copyFilters(ctx context.Context, consumers []string) error {
 	for i, name := range consumers {
 		pattern, err := filter.Canonical(f.remote.FilteredConsumers[name])
 		// A cluster that cannot store the filter must not get the consumer without it.
-		if err = cmp.Or(err, b.RequireFilters(ctx)); err != nil {
+		if err = cmp.Or(err, b.Filters().Check(ctx)); err != nil {
 			return err
 		}
 		if err := f.register(ctx, without([]string{name}, consumerNames(&f.local.Stream))); err != nil && i > 0 { // only a few can be registered at a time
