@@ -169,15 +169,16 @@ func (p *pusher[S]) ready(ctx context.Context) (have uint64, err error) {
 	if have, err = p.credit.AtLeast(ctx, max(1, p.need)); err != nil {
 		return 0, err
 	}
-	for {
+	for silent := time.Duration(0); ; { // a rest may be followed by another
 		rest := max(p.sub.Rest(), time.Until(p.due))
 		if rest <= 0 {
 			return have, nil
 		}
-		if !retry.Sleep(ctx, min(rest, p.service.cfg.IdleEvery)) {
+		if !retry.Sleep(ctx, min(rest, p.service.cfg.IdleEvery-silent)) {
 			return 0, context.Cause(ctx)
 		}
-		if rest > p.service.cfg.IdleEvery {
+		if silent += rest; silent > p.service.cfg.IdleEvery {
+			silent = 0
 			if err := p.send(nil, max(1, p.behind), p.sub.Idle(), held{}); err != nil {
 				return 0, err
 			}
@@ -317,7 +318,7 @@ func (p *pusher[S]) sendAll(m *pushed) error {
 	if err := p.sendExpired(m); err != nil {
 		return err
 	}
-	if len(blocks) == 0 && m.Skipped > 0 {
+	if len(blocks) == 0 && m.Filtered {
 		if err := p.sendSkipped(m); err != nil {
 			return err
 		}
@@ -378,7 +379,7 @@ func (p *pusher[S]) sendExpired(m *pushed) error {
 	err := p.out.Send(&runnelv1.SubscribeResponse{Response: &runnelv1.SubscribeResponse_Expired{
 		Expired: &runnelv1.SubscribeExpired{From: uint64(m.Expired.From), Next: uint64(p.at), Certain: m.Expired.Certain},
 	}})
-	if err != nil || len(m.Blocks) > 0 || m.Ended || m.Skipped > 0 {
+	if err != nil || len(m.Blocks) > 0 || m.Ended || m.Filtered {
 		return err
 	}
 	return p.send(nil, m.MillisBehind, m.SubscriptionEvent, m.held) // the subscriber may have caught up
@@ -398,7 +399,7 @@ func (p *pusher[S]) starve(need int) error {
 func (p *pusher[S]) send(blocks []broker.ReadBlock, behind int64, of broker.SubscriptionEvent, h held) (err error) {
 	p.behind, p.told = behind, true
 	begun := p.service.cfg.Trace.Now()
-	if of.Skipped > 0 {
+	if of.Filtered {
 		p.progress.Sent(behind)
 	}
 	p.due, err = p.out.push(wire.Push{

@@ -65,7 +65,7 @@ func (f *feed) events(ctx context.Context) iter.Seq2[shape.Reply, error] {
 				f.told(&e, err)
 				return
 			}
-			onlySkipped := e.Skipped > 0 && len(e.Blocks) == 0 && !e.Ended
+			onlySkipped := e.Filtered && len(e.Blocks) == 0 && !e.Ended
 			if onlySkipped && !f.progress.Due(e.MillisBehind) {
 				continue // keep has given back the room
 			}
@@ -109,7 +109,10 @@ func (f *feed) next(ctx context.Context) (e broker.SubscriptionEvent, err error)
 	e, err = f.sub.Next(waiting, leastAnswer)
 	f.room = f.answers.keep(f.room, blockBytes(e.Blocks)) // however long the subscriber takes for it
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		if 2*patience >= f.patience { // in less there may be some that could not be read in time
+		switch {
+		case f.sub.Rest() > 0 || f.sub.Idle().MillisBehind > 0: // a limit has kept it from reading
+			f.behind = max(1, f.behind)
+		case 2*patience >= f.patience: // in less there may be some that could not be read in time
 			f.behind = 0
 		}
 		f.patience = idleEvery
@@ -122,12 +125,16 @@ func (f *feed) next(ctx context.Context) (e broker.SubscriptionEvent, err error)
 
 // rested waits until the subscriber may read, but not for ever.
 func (f *feed) rested(ctx context.Context) bool {
-	rest := f.sub.Rest()
-	if rest == 0 {
-		return true
+	for left := idleEvery; ; { // a rest may be followed by another
+		rest := f.sub.Rest()
+		if rest == 0 {
+			return true
+		}
+		if !retry.Sleep(ctx, min(rest, left)) || rest > left {
+			return false
+		}
+		left -= rest
 	}
-	retry.Sleep(ctx, min(rest, idleEvery))
-	return rest <= idleEvery && ctx.Err() == nil
 }
 
 func (f *feed) idle() broker.SubscriptionEvent {

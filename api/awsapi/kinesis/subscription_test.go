@@ -257,7 +257,7 @@ func TestSubscriberHearsOfSkippedRecordsTwiceASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var steps []step
 		for i := range uint64(20) {
-			steps = append(steps, step{after: 90 * time.Millisecond, event: broker.SubscriptionEvent{Shard: shards()[1], Skipped: i + 1, MillisBehind: 7}})
+			steps = append(steps, step{after: 90 * time.Millisecond, event: broker.SubscriptionEvent{Shard: shards()[1], Filtered: true, Skipped: i, MillisBehind: 7}})
 		}
 		steps[19].event.MillisBehind = 0
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
@@ -268,6 +268,28 @@ func TestSubscriberHearsOfSkippedRecordsTwiceASecond(t *testing.T) {
 		}
 		if want := []int64{90, 630, 1170, 1710, 1800, 2000}; !slices.Equal(times, want) { // the last two: caught up, and the end
 			t.Errorf("events after %v ms, want %v", times, want)
+		}
+	})
+}
+
+// held is a subscription that a limit keeps from reading after its first event, for a second at a time.
+type held struct{ script }
+
+func (h *held) Rest() time.Duration { return time.Duration(1-len(h.steps)) * time.Second }
+
+func TestCaughtUpSubscriberThatWaitsForALimitIsBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sub := &held{script{steps: []step{{event: (&script{}).Idle()}}}}
+		f := &feed{pace: pace.New(time.Now(), 1), sub: sub, answers: newAnswers(leastAnswer), told: func(*broker.SubscriptionEvent, error) {}}
+		events, last := 0, time.Now()
+		for reply, err := range f.events(t.Context()) {
+			if err != nil || (encoded(reply) == idle) != (events == 0) || time.Since(last) > 5*time.Second {
+				t.Fatalf("event %d after %v: %s, %v", events, time.Since(last), encoded(reply), err)
+			}
+			events, last = events+1, time.Now()
+		}
+		if events < 60 {
+			t.Errorf("%d events", events)
 		}
 	})
 }
