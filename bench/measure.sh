@@ -10,7 +10,7 @@ source .ci/env
 
 # Each function that has a name in this list is one benchmark.
 all=(
-	streams json_puts usual delayed baseline
+	streams json_puts usual sdk_retries delayed baseline
 	kinesalite delivery fanout replay_peers replay replay_cold replay_large replay_tiered latency growth idle failover
 	key_value tables buckets sql sql_latency sql_scaling queries trino sensors partitions queues functions jobs video mirrors
 	million_partitions stacks start client console repair generator codecs drills
@@ -22,6 +22,15 @@ delayed() { peers -only delayed-json -rounds 5 -warm 1s -length 4s; }
 
 # Each measurement lasts 30 s, which is how long Linux keeps Kafka's pages dirty. Shorter ones overstate its disk bytes.
 usual() { peers -only usual-200,usual-1000 -rounds 3 -warm 1s -length 10s; }
+
+# The baseline is the same program with --dedup-retries=off.
+sdk_retries() {
+	local systems="Runnel, 3 nodes, quotas;Baseline, 3 nodes, quotas"
+	printf '#!/bin/sh\nRUNNEL_DEDUP_RETRIES=off exec "%s" "$@"\n' "$PWD/bin/runnel" >bin/runnel-storing-retries
+	chmod +x bin/runnel-storing-retries
+	peers -baseline bin/runnel-storing-retries -systems "$systems" -only usual-200,usual-1000 -rounds 6 -warm 1s -warm-max 3s -length 3s
+	peers -baseline bin/runnel-storing-retries -systems "$systems" -only usual-200-single -usual-rate 2000 -rounds 6 -warm 1s -warm-max 3s -length 2s
+}
 
 baseline() {
 	local systems="Runnel, 3 nodes;Runnel, 3 nodes, strict auth;Runnel, 3 nodes, quotas"

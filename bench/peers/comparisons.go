@@ -92,6 +92,10 @@ var (
 		name: "usual-200-dense", what: "usual-200 with dense JSON events",
 		callers: 64, batch: 100, events: true, dense: true, aws: true, paced: true, polledShards: 200,
 	}
+	usualSingle = load{
+		name: "usual-200-single", what: "usual-200 with one record in each put",
+		callers: 64, batch: 1, events: true, aws: true, paced: true, polledShards: 200,
+	}
 	emptyPolls = load{
 		name: "empty-polls", what: "the pollers of usual-1000 without puts; each GetRecords call counts as a record",
 		callers: 64, batch: 100, events: true, aws: true, paced: true, polledShards: 1000, onlyPolls: true,
@@ -158,7 +162,7 @@ var suites = [][]load{
 	{single, lone, large},
 	{fanOut, fanOutLatency, fanOutLight},
 	{replayJSON, replayWideJSON, replay, replayWide},
-	{usual, usualWide, usualDense, emptyPolls},
+	{usual, usualWide, usualDense, usualSingle, emptyPolls},
 	{delayedJSON},
 	{queue10, queue100, queueLatency},
 	{toFiles, rows},
@@ -183,7 +187,7 @@ func (o options) contenders() []contender {
 		live          = []load{batchJSON, batch, single, fanOut, fanOutLatency, fanOutLight}
 		liveAndReplay = append(slices.Clone(live), replayJSON)
 		replays       = []load{replayJSON, replayWideJSON, replay, replayWide}
-		polled        = []load{usual, usualWide, usualDense, emptyPolls}
+		polled        = []load{usual, usualWide, usualDense, usualSingle, emptyPolls}
 	)
 	return []contender{
 		{name: runnelThree, system: three, loads: liveAndReplay, more: []load{

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/runnel-io/runnel/broker/metadata"
@@ -124,14 +125,14 @@ func (in *inspection) metadata() error {
 		return err
 	}
 	streams, _ := m.List(stream.Realm{}, "", 1<<30)
-	for _, s := range streams {
-		in.names[s.ID] = s.Name
+	for i, s := range slices.Concat(streams, m.Deleted()) {
+		status := fmt.Sprint(s.Status)
+		if in.names[s.ID] = s.Name; i >= len(streams) {
+			status = "KEPT" // for undo
+		}
 		in.report.Streams = append(in.report.Streams, Stream{
-			ID: s.ID, Name: s.Name, Status: fmt.Sprint(s.Status), RetentionHours: s.RetentionHours, Shards: len(s.Shards()),
+			ID: s.ID, Name: s.Name, Status: status, RetentionHours: s.RetentionHours, Shards: len(s.Shards()),
 		})
-	}
-	for _, s := range m.Deleted() {
-		in.names[s.ID] = s.Name + " (deleted, kept for undo)"
 	}
 	for id := uint32(1); id <= m.Founded(); id++ {
 		k, err := in.kinds.ByID(id, m.GroupKind(id))
