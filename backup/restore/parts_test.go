@@ -309,7 +309,7 @@ func TestPartsWithTieredObjects(t *testing.T) {
 		c := startIn(t, dirs, func(cfg *node.Config) { cfg.TierTo = old.dir })
 		for _, name := range []string{"s", "t"} {
 			c.wantRecords(t, name, old.written)
-			noError(t, c.client.DeleteStream(t.Context(), name))
+			noError(t, c.client.DeleteAndPurgeStream(t.Context(), name))
 		}
 		testenv.Eventually(t, "only the restored objects are deleted", func() bool { return slices.Equal(old.objects(t), before) })
 	})

@@ -160,7 +160,7 @@ func TestDeletedStreamsLeaveNothing(t *testing.T) {
 			}
 		}
 		first := c.backup(t, to)
-		if err := c.client.DeleteStream(t.Context(), "goes"); err != nil {
+		if err := c.client.DeleteAndPurgeStream(t.Context(), "goes"); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.client.WaitDeleted(t.Context(), "goes"); err != nil {
