@@ -240,7 +240,7 @@ func (s *scenario) memory(t *testing.T) {
 func (c *cluster) delete(t *testing.T, streams ...*history) {
 	t.Helper()
 	for _, h := range streams {
-		c.change(t, "not found", "stream", "delete", h.name, "--region", h.region)
+		c.change(t, "not found", "stream", "delete", h.name, "--purge", "--region", h.region)
 	}
 }
 
