@@ -395,12 +395,13 @@ func TestShortDiskPurges(t *testing.T) {
 		u.retain(24)
 		u.create("deleted", 1)
 		u.deleteStream("deleted")
-		u.freeBytes.Store(undoDiskBytes / 8)
+		const reserve = undoDiskBytes / 20
+		u.freeBytes.Store(reserve + 9<<30)
 		time.Sleep(time.Minute)
-		u.wantKept("with an eighth of the disk", "s", "deleted")
-		u.freeBytes.Store(undoDiskBytes / 11)
+		u.wantKept("with 9 GiB above the reserve", "s", "deleted")
+		u.freeBytes.Store(reserve + 7<<30)
 		time.Sleep(5 * time.Second)
-		u.wantKept("with an eleventh")
+		u.wantKept("with 7 GiB")
 		u.add()
 	})
 }

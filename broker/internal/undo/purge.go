@@ -89,11 +89,15 @@ func (svc *Service) pass(ctx context.Context) (err error) {
 	return err
 }
 
-// shortOfSpace reports whether at most 5% of the disk is left above its reserve. That leaves time to free the kept
-// data before puts fail.
+// maxMarginBytes keeps a large disk with plenty of free space from giving up every undo. It is more than the margin at
+// which video uploads fail.
+const maxMarginBytes = 8 << 30
+
+// shortOfSpace reports whether at most 5% of the disk, and at most maxMarginBytes, is left above its reserve. That leaves
+// time to free the kept data before puts fail.
 func (svc *Service) shortOfSpace() bool {
 	_, total, spare, err := svc.cluster.Store().Space()
-	return err == nil && spare <= int64(total/20) || svc.cluster.Health().Disks().Full()
+	return err == nil && spare <= int64(min(total/20, maxMarginBytes)) || svc.cluster.Health().Disks().Full()
 }
 
 // storedHere returns those of Streams that have shards in a group with a replica on this node.
