@@ -9,7 +9,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// putPart is consecutive records of a forwarded batch: those of one SDK call, or of none.
+// putPart is a run of records in a forwarded batch that belong to the same SDK call, or to no SDK call.
 type putPart struct {
 	first, end int
 	call       *invocation.Call

@@ -97,7 +97,7 @@ func (m *Machine) beforeRetention(old *Stream, hours uint32) *Stream {
 	return old.clone()
 }
 
-// setAside keeps a stream that has left m.streams. Its row is that of a deleted stream without an operation.
+// setAside stores a deleted stream that has left m.streams. Its row has the status Deleting and no operation.
 func (m *Machine) setAside(s *Stream) {
 	s.Op = nil
 	m.deleted[s.ID], m.deletedChanged = s, true

@@ -112,7 +112,7 @@ func (f *feed) next(ctx context.Context) (e broker.SubscriptionEvent, err error)
 		switch {
 		case f.sub.Rest() > 0 || f.sub.Idle().MillisBehind > 0: // a limit has kept it from reading
 			f.behind = max(1, f.behind)
-		case 2*patience >= f.patience: // in less there may be some that could not be read in time
+		case 2*patience >= f.patience: // a shorter wait may have ended before waiting records were read
 			f.behind = 0
 		}
 		f.patience = idleEvery

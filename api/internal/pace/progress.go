@@ -5,8 +5,8 @@ import "time"
 // progressEvery is the least interval between messages that report only skipped records.
 const progressEvery = 500 * time.Millisecond
 
-// Progress decides when a subscriber is told of a read in which its filter selected nothing. A message for
-// each such read could take more bytes than the selected records. The zero value is ready to use.
+// Progress decides when to send a subscriber its position after reads in which no record matched. A message
+// for each such read could take more bytes than the matching records. The zero value is ready to use.
 type Progress struct {
 	sent     time.Time
 	caughtUp bool

@@ -14,7 +14,7 @@ import (
 // of plain records reaches neither, but records can expand, and each run of matches needs a block.
 const maxScanCost, maxScanBlocks = 4 << 20, 4096
 
-// runCost is the cost of building a block for a run of matches, beyond that of its records.
+// runCost is the cost of building a block for consecutive matches, in addition to the cost of its records.
 const runCost = 64
 
 // filtering is the state of a subscription that has a filter, or has had one.

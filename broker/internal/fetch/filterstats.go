@@ -54,12 +54,12 @@ func (c *filterCounters) add(counts filterCounts, cost int, delay time.Duration)
 func (svc *Service) countersOf(of filterReader) *filterCounters {
 	c, known := svc.filterCounters.LoadOrStore(of, &filterCounters{})
 	if !known {
-		svc.Filters().Stats() // a node that nobody scrapes must forget deleted readers too
+		svc.Filters().Stats() // drops the counters of deleted readers, even if the metrics are never read
 	}
 	return c.(*filterCounters)
 }
 
-// Stats returns this node's counters, and drops those of deleted streams and consumers.
+// Stats returns this node's counters, and drops the counters of deleted streams and consumers.
 func (f Filters) Stats() (all []filter.Stats) {
 	svc := f.svc
 	for key, value := range svc.filterCounters.Range {

@@ -75,8 +75,8 @@ type Terms struct {
 	ReportExpired bool
 	// AcceptCompressed allows compressed blocks in events. They yield no records until they are expanded.
 	AcceptCompressed bool
-	// Filter is a pattern that records must match, in addition to that of the Consumer. Events then come
-	// without records too.
+	// Filter is a pattern that records must match, in addition to the Consumer's filter. With a filter,
+	// an event may have no records.
 	Filter string
 }
 

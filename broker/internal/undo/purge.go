@@ -100,7 +100,7 @@ func (svc *Service) shortOfSpace() bool {
 	return err == nil && spare <= int64(min(total/20, maxMarginBytes)) || svc.cluster.Health().Disks().Full()
 }
 
-// storedHere returns those of Streams that have shards in a group with a replica on this node.
+// storedHere returns the streams with kept data that have shards in a group with a replica on this node.
 func (svc *Service) storedHere() []*metadata.Stream {
 	topology, self := svc.meta.Topology(), svc.cluster.NodeID()
 	here := func(group uint32) bool {
@@ -111,7 +111,7 @@ func (svc *Service) storedHere() []*metadata.Stream {
 	})
 }
 
-// overdue returns those of Streams whose period has ended. A clock that has jumped ends none, as it expires no record.
+// overdue returns the streams whose undo period has ended. It returns none after a clock jump, which also pauses expiry.
 func (svc *Service) overdue() []*metadata.Stream {
 	off := svc.meta.Topology().UndoPeriodMs() == 0
 	if !off && slices.ContainsFunc(svc.groups.All(), (*shardgroup.Group).DoubtsClock) {

@@ -202,7 +202,7 @@ func (svc *Service) RestoreRetention(ctx context.Context, name string) (hours in
 	return int(all[0].Settings().Kept.Hours), svc.await(ctx, all[0].ID)
 }
 
-// PurgeNamed purges what is kept under a name, or only that of one stream ID. It returns what it has purged.
+// PurgeNamed purges the kept data of the streams with a name, or of one of them if id is not 0. It returns that data.
 func (svc *Service) PurgeNamed(ctx context.Context, name string, id stream.StreamID) (purged []kept.Data, err error) {
 	all, err := svc.named(ctx, name, id)
 	switch live, exists := svc.meta.Stream(name); {
