@@ -1,24 +1,22 @@
 package node
 
 import (
-	"cmp"
 	"net"
 	"net/url"
-	"os/exec"
 	"slices"
 	"strconv"
 
 	"github.com/runnel-io/runnel/internal/exec/sandbox"
+	"github.com/runnel-io/runnel/internal/lake/duckdbcli"
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/bucketsvc"
 	"github.com/runnel-io/runnel/service/functionsvc"
 )
 
 func (n *Node) newFunctionService(env *service.Env, buckets *bucketsvc.Service) *functionsvc.Service {
-	_, noDuckDB := exec.LookPath(cmp.Or(n.cfg.Query.DuckDB, "duckdb"))
 	deps := functionsvc.Deps{
 		Endpoint: n.localEndpoint(), Peers: n.functionPeers, Guard: n.guard(), Delivery: n.delivery, Buckets: buckets, Metrics: n.recorder,
-		DeniedPorts: n.privilegedPorts, Origins: n.cfg.CORSOrigins, RunsQueries: noDuckDB == nil,
+		DeniedPorts: n.privilegedPorts, Origins: n.cfg.CORSOrigins, RunsQueries: duckdbcli.Exists(n.cfg.Query.DuckDB),
 	}
 	if n.cfg.FS == nil {
 		deps.DataDir = n.cfg.DataDir

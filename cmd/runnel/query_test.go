@@ -13,7 +13,7 @@ import (
 func TestQueryCommand(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("duckdb"); err != nil {
-		testenv.Missing(t, "duckdb", "pip install duckdb-cli")
+		testenv.Missing(t, "duckdb", "put DuckDB on PATH")
 	}
 	n := startDev(t, t.TempDir(), "--auth", "strict")
 	u := newAWSUser(t, n, "", "--for-account", "222222222222")

@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/doctor"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/envcmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/functioncmd"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/installcmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/jobcmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/keycmd"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
@@ -59,7 +60,7 @@ file.`,
 	})
 	root.AddGroup(&cobra.Group{ID: "node", Title: "Node commands:"}, &cobra.Group{ID: "use", Title: "Client commands:"})
 	root.AddCommand(
-		nodecmd.Dev(std, buildVersion()), nodecmd.Server(std, buildVersion()), doctor.Command(std),
+		nodecmd.Dev(std, buildVersion()), nodecmd.Server(std, buildVersion()), doctor.Command(std), installcmd.New(std),
 		local.Health(std), local.Cert(std), local.Keyring(std), local.Inspect(std), local.Restore(std),
 		streamcmd.Stream(std), streamcmd.Group(std), streamcmd.Filter(std), streamcmd.Cap(std), streamcmd.Put(std), streamcmd.Tail(std),
 		queuecmd.New(std), deliverycmd.New(std), schemacmd.New(std), tablecmd.New(std), bucketcmd.New(std),

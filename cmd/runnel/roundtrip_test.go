@@ -24,7 +24,7 @@ const rowsBeyondSample = 1100
 func TestRoundTrip(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("duckdb"); err != nil {
-		testenv.Missing(t, "duckdb", "pip install duckdb-cli")
+		testenv.Missing(t, "duckdb", "put DuckDB on PATH")
 	}
 	n := startDev(t, t.TempDir(), "--quotas", "off")
 	u := newAWSUser(t, n, "")

@@ -5,10 +5,13 @@ ARG RUNNEL_IMAGE=runnel
 # An image with pip, glibc and libstdc++.
 ARG PYTHON_IMAGE=python:3.13-slim
 
+FROM ${RUNNEL_IMAGE} AS server
 FROM ${PYTHON_IMAGE} AS duckdb
-ARG DUCKDB_VERSION=2.0.1
-RUN pip install --no-cache-dir --only-binary :all: --target /wheel "duckdb-cli==$DUCKDB_VERSION" && \
-	install -D /wheel/duckdb_cli/duckdb /out/usr/local/bin/duckdb && \
+# By default, the version that Runnel is tested with.
+ARG DUCKDB_VERSION=
+COPY --from=server /runnel /runnel
+RUN /runnel install duckdb $DUCKDB_VERSION && \
+	install -D /usr/local/share/runnel-sdk/duckdb/current/duckdb /out/usr/local/bin/duckdb && \
 	ldd /out/usr/local/bin/duckdb | grep -o '/[^ ]*' | xargs -I{} install -D {} /out{}
 
 FROM ${RUNNEL_IMAGE}

@@ -20,6 +20,9 @@ RUN pip install --no-cache-dir $PYTHON_PACKAGES && node --version && \
 	python3 -m compileall -q -x site-packages /usr/local/lib/python3.* && \
 	install -d -o 10001 -g 10001 /var/lib/runnel /var/lib/delivery /etc/runnel/certs /etc/runnel/authorities
 COPY --from=server /runnel /runnel
+# Names for "runnel install", such as duckdb.
+ARG PROGRAMS=
+RUN for program in $PROGRAMS; do PIP_NO_CACHE_DIR=1 /runnel install "$program" || exit; done
 USER 10001:10001
 ENV RUNNEL_DATA_DIR=/var/lib/runnel
 VOLUME /var/lib/runnel

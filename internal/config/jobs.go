@@ -9,7 +9,7 @@ import (
 
 func (d *Node) addJobs(s *Settings) {
 	j := &d.Applications.Jobs
-	s.Add(Setting{Name: "job-python", Usage: "the Python interpreter, a `FILE`, that runs batch jobs (default: python3 on PATH)", Parse: optional(&j.Python)})
+	s.Add(Setting{Name: "job-python", Usage: "the Python interpreter, a `FILE`, that runs batch jobs (default: the one from runnel install, or python3 on PATH)", Parse: optional(&j.Python)})
 	s.Add(Setting{
 		Name: "job-memory", Usage: "maximum `SIZE` of the memory of a Spark job, taken from --function-memory; other jobs get a quarter",
 		Default: fmt.Sprintf("%dGiB", appconfig.DefaultJobMemoryBytes>>30), Parse: querySize(&j.MemoryBytes, 256),

@@ -24,7 +24,7 @@ type Query struct {
 }
 
 func (q *Query) add(s *Settings) {
-	s.Add(Setting{Name: "duckdb", Usage: "executable `FILE` of DuckDB, which runs queries (default: duckdb on PATH)", Parse: optional(&q.DuckDB)})
+	s.Add(Setting{Name: "duckdb", Usage: "executable `FILE` of DuckDB, which runs queries (default: the one from runnel install, or duckdb on PATH)", Parse: optional(&q.DuckDB)})
 	s.Add(Setting{Name: "query-concurrency", Usage: "run at most `COUNT` queries at once on this node; others wait in a queue", Default: "2", Parse: Int(&q.Concurrency, 1, 256)})
 	s.Add(Setting{Name: "query-threads", Usage: "use `COUNT` threads for one query; 0 uses up to half of the cores", Default: "0", Parse: Int(&q.Threads, 0, 1024)})
 	s.Add(Setting{Name: "query-memory", Usage: "maximum `SIZE` of one query's memory, in addition to the node's own", Default: "1GiB", Parse: querySize(&q.MemoryBytes, 128)})

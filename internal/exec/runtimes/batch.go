@@ -10,21 +10,51 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/runnel-io/runnel/internal/exec/installed"
 )
 
-// PythonModuleRemedy says how to give batch jobs a module.
+// HadoopJarsDir is the directory with hadoop-aws in the environment that "runnel install pyspark" creates.
+const HadoopJarsDir = "hadoop-jars"
+
+// PythonModuleRemedy says how to give batch jobs a module. Many systems let pip change only a virtual environment.
 func PythonModuleRemedy(python Runtime, module string) string {
-	return fmt.Sprintf("on every node, run: %s -m pip install %s", python.Command[0], module)
+	if _, err := os.Stat(filepath.Join(python.Command[0], "../../pyvenv.cfg")); err == nil && python.environment == "" {
+		return fmt.Sprintf("on every node, run: %s -m pip install %s", python.Command[0], module)
+	}
+	return installRemedy(python, "python "+module)
 }
 
-// FindPython returns the interpreter of batch jobs. An empty program means python3 on PATH.
-func (t *Table) FindPython(program string) (Runtime, error) {
-	python, err := t.first("batch python", []string{cmp.Or(program, "python3")})
-	if err == nil && python.Bootstrap.Text != pythonBootstrap {
-		return Runtime{}, fmt.Errorf("--job-python must name a program such as python or python3, not %s", program)
-	} else if err != nil {
-		return Runtime{}, fmt.Errorf("cannot find Python (%w); install Python 3.11 or later, or set --job-python", errors.Unwrap(err))
+func installRemedy(python Runtime, args string) string {
+	remedy := "run `runnel install " + args + "` on every node, with sudo for the systemd service"
+	if python.named {
+		return "omit --job-python, and " + remedy
 	}
+	return remedy
+}
+
+// FindPython returns the interpreter of batch jobs. An empty program means the one from "runnel install",
+// or else python3 on PATH.
+func (t *Table) FindPython(program string) (Runtime, error) {
+	named, environment := program != "", ""
+	if !named {
+		program = "python3"
+		if environment = installed.Find(installed.Jobs); environment != "" {
+			program = filepath.Join(environment, "bin/python3")
+		}
+	}
+	python, err := t.first("batch python "+program, []string{program})
+	switch {
+	case err != nil && environment != "":
+		return Runtime{}, fmt.Errorf("the Python of jobs no longer works (%w); %s", errors.Unwrap(err), installRemedy(python, "python"))
+	case err != nil:
+		return Runtime{}, fmt.Errorf("cannot find Python (%w); install Python 3.11 or later, or set --job-python", errors.Unwrap(err))
+	case python.Bootstrap.Text != pythonBootstrap:
+		return Runtime{}, fmt.Errorf("--job-python must name a program such as python or python3, not %s", program)
+	case environment != "":
+		python.Readable = slices.Concat(python.Readable, []string{environment}) // with the programs of its packages
+	}
+	python.named, python.environment = named, environment
 	return python, nil
 }
 
@@ -49,29 +79,38 @@ type Spark struct {
 // home and jarDirs may be empty.
 func (t *Table) FindSpark(python Runtime, home string, jarDirs []string) (s Spark, err error) {
 	var noJava error
-	s.Java, noJava = t.findSparkJava()
-	home = cmp.Or(home, os.Getenv("SPARK_HOME"), python.Package("pyspark"), sparkOnPath())
-	if home == "" {
-		return s, errors.Join(fmt.Errorf("cannot find Spark; set --spark-home or, %s", PythonModuleRemedy(python, "pyspark boto3 pyarrow")), noJava)
+	s.Java, noJava = t.FindJava()
+	remedy := installRemedy(python, "pyspark")
+	chosen := cmp.Or(home, os.Getenv("SPARK_HOME"))
+	if chosen != "" {
+		remedy = "omit --spark-home and SPARK_HOME, and " + remedy
+	}
+	if home = cmp.Or(chosen, python.Package("pyspark"), sparkOnPath()); home == "" {
+		return s, errors.Join(fmt.Errorf("cannot find Spark; %s, or set --spark-home", remedy), noJava)
 	}
 	s.Home = absolute(home)
 	if s.Version = s.JarVersion("spark-core_2.13"); majorVersion(s.Version) < 4 {
-		return s, errors.Join(fmt.Errorf("%s does not hold Spark 4 or later; install that, and set --spark-home", home), noJava)
+		return s, errors.Join(fmt.Errorf("%s does not hold Spark 4 or later; %s", home, remedy), noJava)
 	}
 	if len(jarDirs) == 0 {
-		jarDirs = []string{filepath.Join(userSDKDir(), "spark/jars"), filepath.Join(systemSDKDir, "spark/jars")}
+		for _, root := range installed.Roots() {
+			jarDirs = append(jarDirs, filepath.Join(root, "spark/jars"))
+		}
 	}
 	for _, dir := range jarDirs {
 		s.JarDirs = append(s.JarDirs, absolute(dir))
 	}
+	if s.JarVersion("hadoop-aws") == "" && python.environment != "" && strings.HasPrefix(s.Home, python.environment+"/") {
+		s.JarDirs = append(s.JarDirs, filepath.Join(python.environment, HadoopJarsDir))
+	}
 	if s.JarVersion("hadoop-aws") == "" {
-		err = fmt.Errorf("cannot find hadoop-aws, which Spark needs for buckets; name its directory with --spark-jars, or omit that flag and run: "+
-			"%s/bin/spark-shell --packages org.apache.hadoop:hadoop-aws:%s --conf spark.jars.ivy=%s/spark </dev/null", s.Home, s.JarVersion("hadoop-client-api"), SDKDir())
+		err = fmt.Errorf("cannot find hadoop-aws %s, which Spark needs for buckets; name its directory with --spark-jars, or %s", s.JarVersion("hadoop-client-api"), remedy)
 	}
 	return s, errors.Join(noJava, err)
 }
 
-func (t *Table) findSparkJava() (Runtime, error) {
+// FindJava returns a JVM that can run Spark.
+func (t *Table) FindJava() (Runtime, error) {
 	const name = "batch java"
 	if known, ok := t.found.Load(name); ok {
 		return known.(Runtime), nil
@@ -84,8 +123,10 @@ func (t *Table) findSparkJava() (Runtime, error) {
 	if err == nil && majorVersion(java.Version) < 17 {
 		err = fmt.Errorf("%s is version %s", java.Command[0], java.Version)
 	}
-	if err != nil {
-		return java, fmt.Errorf("cannot find Java 17 or later (%w); install it, as with apt install default-jre-headless, or set JAVA_HOME", err)
+	if errors.Is(err, errNoExecutableMemory) {
+		return java, fmt.Errorf("%w; run `sudo runnel install pyspark --allow-java` on every node, which also restarts it", err)
+	} else if err != nil {
+		return java, fmt.Errorf("cannot find Java 17 or later (%w); install it, as with sudo apt install default-jre-headless, or set JAVA_HOME", err)
 	}
 	t.found.Store(name, java)
 	return java, nil

@@ -24,6 +24,8 @@ type interpreter struct {
 	Paths            []string
 }
 
+var errNoExecutableMemory = errors.New("cannot allocate executable memory")
+
 var pythonProgram = regexp.MustCompile(`^(python|pypy)[\d.]*t?$`)
 
 // nodeProbe repeats a match so that V8 compiles it, which fails where executable memory is forbidden.
@@ -58,7 +60,7 @@ func (l language) probe(program string) (found interpreter, err error) {
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && !exit.Exited() && ctx.Err() == nil {
 		return found, fmt.Errorf("%s crashes (%w), as Node.js does under systemd unless MemoryDenyWriteExecute=no", program, err)
 	} else if err != nil && bytes.Contains(out, []byte("Failed to mark memory page as executable")) {
-		return found, fmt.Errorf("%s cannot allocate executable memory (%w), which under systemd needs MemoryDenyWriteExecute=no", program, err)
+		return found, fmt.Errorf("%s %w (%w), which under systemd needs MemoryDenyWriteExecute=no", program, errNoExecutableMemory, err)
 	} else if err != nil {
 		return found, fmt.Errorf("%s does not run: %w", program, err)
 	}

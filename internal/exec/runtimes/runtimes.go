@@ -46,6 +46,10 @@ type Runtime struct {
 
 	HandlerIsProgram bool // the handler names the program in the code, which is otherwise "bootstrap"
 	Java             bool // Command is a JVM, and needs JavaArguments
+
+	// FindPython sets these.
+	named       bool   // by --job-python
+	environment string // its directory, if "runnel install" has created it
 }
 
 // Script is a source file.

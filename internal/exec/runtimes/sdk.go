@@ -12,9 +12,9 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
-)
 
-const sdkDirName = "runnel-sdk"
+	"github.com/runnel-io/runnel/internal/exec/installed"
+)
 
 // An SDK is what Lambda provides to some runtimes: the AWS SDK or, for Java, only the runtime client.
 type SDK struct {
@@ -54,12 +54,12 @@ func SDKFor(runtime string) string {
 
 // Find returns the directory with the SDK's modules, or "". The user's installation precedes the system's.
 func (s SDK) Find() string {
-	for _, root := range []string{userSDKDir(), systemSDKDir} {
+	for _, root := range installed.Roots() {
 		dir := filepath.Join(root, s.dir)
 		if !s.isPython() && !s.isJava() {
 			dir = filepath.Join(dir, "node_modules")
 		}
-		if _, err := os.Stat(dir); err == nil && filepath.IsAbs(dir) {
+		if _, err := os.Stat(dir); err == nil {
 			return dir
 		}
 	}
@@ -68,23 +68,6 @@ func (s SDK) Find() string {
 
 func (s SDK) isPython() bool { return s.dir == "python" }
 func (s SDK) isJava() bool   { return s.dir == "java" }
-
-const systemSDKDir = "/usr/local/share/" + sdkDirName
-
-func userSDKDir() string {
-	if data := os.Getenv("XDG_DATA_HOME"); filepath.IsAbs(data) {
-		return filepath.Join(data, sdkDirName)
-	}
-	return filepath.Join(os.Getenv("HOME"), ".local/share", sdkDirName)
-}
-
-// SDKDir returns where this user installs SDKs. Root installs them for all users.
-func SDKDir() string {
-	if os.Geteuid() == 0 && os.Getenv("XDG_DATA_HOME") == "" {
-		return systemSDKDir
-	}
-	return userSDKDir()
-}
 
 // ErrNoInterpreter means that an SDK was not installed, because nothing could use it.
 var ErrNoInterpreter = errors.New("this machine cannot use it")

@@ -3,7 +3,6 @@ package duckdbcli
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,10 +15,12 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/runnel-io/runnel/internal/exec/installed"
 )
 
 // Install says how to get the program.
-const Install = "install DuckDB 1.5.1 or later on the node, for example with `pip install duckdb-cli`, and put it on PATH or name it with --duckdb"
+const Install = "run `runnel install duckdb` on the node, with sudo for the systemd service, or name DuckDB 1.5.1 or later with --duckdb"
 
 // ErrNotInstalled is wrapped by every error that means there is no usable program.
 var ErrNotInstalled = errors.New("queries need the DuckDB program")
@@ -30,10 +31,24 @@ type Program struct {
 	Version string // such as "2.0.1"
 }
 
-// Find locates the program with the given name or path, "duckdb" by default, and checks its version.
+// orDefault replaces an empty name with the program from "runnel install", or else with the one on PATH.
+func orDefault(name string) string {
+	if name != "" {
+		return name
+	}
+	return filepath.Join(installed.Find(installed.DuckDB), "duckdb")
+}
+
+// Exists reports whether Find has a program to check. It does not run the program.
+func Exists(name string) bool {
+	_, err := exec.LookPath(orDefault(name))
+	return err == nil
+}
+
+// Find locates the program with the given name or path, which may be empty, and checks its version.
 // Callers of the query APIs see its errors, so they contain no paths.
 func Find(ctx context.Context, name string) (Program, error) {
-	name = cmp.Or(name, "duckdb")
+	name = orDefault(name)
 	path, err := exec.LookPath(name)
 	if err != nil && lacksExecuteBit(name) { // pip installs DuckDB 1.4 like that
 		return Program{}, unusable("the installed one is not executable")

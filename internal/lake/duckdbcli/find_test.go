@@ -15,7 +15,7 @@ func TestFind(t *testing.T) {
 		return map[string]string{"bin/duckdb": launcher, packaged: "#!/bin/sh\n" + script}
 	}
 	for want, files := range map[string]map[string]string{
-		"pip install duckdb-cli":  {},
+		"runnel install duckdb":   {},
 		"wrapper script":          {"bin/duckdb": "#!/bin/sh\necho v2.0.1"},
 		"is not a program for":    {"bin/duckdb": "not a program"},
 		"1.4.9 is too old":        behindLauncher(rejectsNoInit + "echo v1.4.9"),

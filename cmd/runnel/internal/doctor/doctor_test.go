@@ -112,7 +112,7 @@ func TestQueries(t *testing.T) {
 	expect(t, check(standard, m), "warn queries: DuckDB 2.0.1")
 	t.Setenv("PATH", t.TempDir())
 	expect(t, check("other", ThisMachine()), "fail queries: --duckdb other")
-	if got := check(standard, ThisMachine())[0]; got.Result != OK || !strings.Contains(got.Do, "pip install duckdb-cli") {
+	if got := check(standard, ThisMachine())[0]; got.Result != OK || !strings.Contains(got.Do, "runnel install duckdb") {
 		t.Errorf("without DuckDB: %+v", got)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
+	"github.com/runnel-io/runnel/internal/exec/installed"
 	"github.com/runnel-io/runnel/internal/exec/runtimes"
 )
 
@@ -24,7 +25,7 @@ the nodes that they start. If XDG_DATA_HOME is set, it replaces both parent dire
   runnel function install-sdk @aws-sdk/client-ses`,
 		RunE: func(cmd *cobra.Command, packages []string) error {
 			defer syscall.Umask(syscall.Umask(0o022)) // the node may run as another user
-			dir, skipped := runtimes.SDKDir(), 0
+			dir, skipped := installed.Root(), 0
 			var failures []error
 			for _, sdk := range runtimes.SDKs {
 				switch err := sdk.Install(cmd.Context(), dir, packages, std.Err); {

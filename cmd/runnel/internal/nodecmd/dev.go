@@ -2,13 +2,11 @@
 package nodecmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,6 +20,7 @@ import (
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/host/tracing/otlp"
+	"github.com/runnel-io/runnel/internal/lake/duckdbcli"
 	"github.com/runnel-io/runnel/internal/lib/origin"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/observe"
@@ -112,8 +111,7 @@ func dev(ctx context.Context, std process, cfg *config.Dev) (failure error) {
 // limitMemory sets the soft limit of the heap for so many nodes, unless GOMEMLIMIT has, and tells
 // the share of each.
 func limitMemory(cfg *config.Node, nodes int) int64 {
-	_, noDuckDB := exec.LookPath(cmp.Or(cfg.Query.DuckDB, "duckdb"))
-	return memory.LimitHeap(nodes, noDuckDB == nil || cfg.Uploads.Enabled || cfg.Functions != "")
+	return memory.LimitHeap(nodes, duckdbcli.Exists(cfg.Query.DuckDB) || cfg.Uploads.Enabled || cfg.Functions != "")
 }
 
 // shrinkWhenQuiet is that of package memory, unless GOGC says what the collector is to do.

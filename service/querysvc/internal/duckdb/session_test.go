@@ -25,7 +25,7 @@ func open(t testing.TB, config Config) *Session {
 	must(t, err)
 	s, err := engine.Open(t.Context())
 	if errors.Is(err, duckdbcli.ErrNotInstalled) {
-		testenv.Missing(t, "duckdb", "pip install duckdb-cli")
+		testenv.Missing(t, "duckdb", "runnel install duckdb")
 	}
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Close()) })

@@ -26,7 +26,7 @@ import (
 func withDuckDB(t testing.TB) *fixture {
 	f := newFixture(t, "")
 	if _, err := f.cfg.Engine.Program(t.Context()); errors.Is(err, duckdbcli.ErrNotInstalled) {
-		testenv.Missing(t, "duckdb", "pip install duckdb-cli")
+		testenv.Missing(t, "duckdb", "runnel install duckdb")
 	}
 	return f
 }

@@ -48,7 +48,7 @@ func newFixture(t testing.TB, config duckdb.Config) *fixture {
 	f := &fixture{dir: filepath.Join(t.TempDir(), "lake")}
 	f.Request.Partitions = f
 	if f.Session, err = engine.Open(t.Context()); errors.Is(err, duckdbcli.ErrNotInstalled) {
-		testenv.Missing(t, "duckdb", "pip install duckdb-cli")
+		testenv.Missing(t, "duckdb", "runnel install duckdb")
 	}
 	must(t, err)
 	t.Cleanup(func() { must(t, f.Session.Close()) })

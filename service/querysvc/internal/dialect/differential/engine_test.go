@@ -58,7 +58,7 @@ func openSession(t *testing.T) *duckdb.Session {
 	must(t, err)
 	s, err := engine.Open(t.Context())
 	if errors.Is(err, duckdbcli.ErrNotInstalled) {
-		testenv.Missing(t, "duckdb", "pip install duckdb-cli")
+		testenv.Missing(t, "duckdb", "runnel install duckdb")
 	}
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Close()) })
