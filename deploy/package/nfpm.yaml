@@ -9,6 +9,11 @@ description: |
   Self-hosted, replicated Amazon Kinesis Data Streams and Firehose.
 homepage: https://github.com/runnel-io/runnel
 license: Apache-2.0
+# For "runnel install".
+overrides:
+  deb:
+    recommends: [python3-venv]
+    suggests: [default-jre-headless]
 contents:
   - {src: "${STAGE}/runnel", dst: /usr/bin/runnel, file_info: {mode: 0755}, expand: true}
   - {src: "${STAGE}/man/", dst: /usr/share/man/man1/, type: tree, expand: true}
