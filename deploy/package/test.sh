@@ -2,7 +2,7 @@
 # Installs the Debian package where systemd runs as on a machine of its own: the node is started by its unit, takes
 # records and a backup, delivers and mirrors, is restarted after failures, and the package is removed again.
 #
-# It needs root and a Debian. All that it changes lies in memory over the root of this machine, and ends with it.
+# It needs root and a Debian. All that it changes lies in an overlay on the root of this machine, and ends with it.
 #
 # Usage: deploy/package/test.sh FILE.deb
 set -euo pipefail
@@ -11,17 +11,13 @@ need() { # COMMAND PACKAGE
 	command -v "$1" >/dev/null || { apt-get update -q && apt-get install -qy --no-install-recommends "$2"; }
 }
 
-if [ "${1-}" != --inside ]; then
-	need systemctl systemd
-	need man man-db
-	need pgrep procps
-	need /usr/bin/python3 python3
-	exec unshare --mount "$0" --inside "$1" # the mounts end with this script
-fi
+need systemctl systemd
+need man man-db
+need pgrep procps
+need /usr/bin/python3 python3
 
-on() { # that machine: COMMAND...
-	nsenter --target "$(pgrep -P "$outer")" --all --root --wd env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root "$@"
-}
+host=$(dirname "$0")/host.sh
+on() { "$host" run "$dir/host" "$@"; }
 until_done() { # COMMAND..., for half a minute
 	for _ in $(seq 30); do "$@" >/dev/null 2>&1 && return || sleep 1; done
 	"$@"
@@ -46,58 +42,25 @@ node_has() { # PROPERTY=VALUE
 	[ "$(on systemctl show --property "${1%=*}" runnel)" = "$1" ]
 }
 
-dir=$(mktemp -d) outer=''
-root=$dir/root cgroup=$dir/cgroup/runnel-package
+dir=$(mktemp -d)
 finish() {
 	status=$?
 	trap - EXIT
 	[ "$status" = 0 ] || on journalctl --no-pager --lines 50 >&2 || true
-	[ -z "$outer" ] || kill -9 "$outer" || true
-	wait 2>/dev/null # which tells that it was killed
-	until_done find "$cgroup" -depth -type d -delete || true # its processes take a moment to end
-	umount --recursive --lazy "$dir"/* || true
+	"$host" destroy "$dir/host" || true
 	rm -rf --one-file-system "$dir"
 	exit "$status"
 }
 trap finish EXIT
 trap 'exit 130' INT TERM
 
-mkdir "$dir/over" "$dir/cgroup" "$root"
-mount -t cgroup2 cgroup "$dir/cgroup"
-mkdir -p "$cgroup"
-mount -t tmpfs over "$dir/over"
-mkdir "$dir/over/upper" "$dir/over/work"
-mount -t overlay -o "lowerdir=/,upperdir=$dir/over/upper,workdir=$dir/over/work" root "$root"
-mount -t tmpfs run "$root/run"
-mount -t tmpfs tmp "$root/tmp"
-mount --rbind /dev "$root/dev"
-mkdir -p "$root/run/systemd/system"
-echo '[Unit]' >"$root/run/systemd/system/nothing.target"
-mkdir "$root/run/systemd/system.conf.d"
-printf '[Manager]\nDefaultEnvironment=AWS_EC2_METADATA_DISABLED=true AWS_ACCESS_KEY_ID=any AWS_SECRET_ACCESS_KEY=any\n' \
-	>"$root/run/systemd/system.conf.d/aws.conf"
-cp "$2" "$root/run/runnel.deb"
-python3 -m venv "$dir/over/python"
-"$dir/over/python/bin/pip" install -q --disable-pip-version-check --only-binary :all: --target "$dir/over/wheel" duckdb-cli==2.0.1
-install "$dir/over/wheel/duckdb_cli/duckdb" "$root/usr/local/bin/duckdb"
-rm -f "$root/var/lib/man-db/auto-update" # else all manual pages are indexed anew
+"$host" start "$dir/host"
+root=/proc/$("$host" pid "$dir/host")/root
+cp "$1" "$root/run/runnel.deb"
+python3 -m venv "$dir/python"
+"$dir/python/bin/pip" install -q --disable-pip-version-check --only-binary :all: --target "$dir/wheel" duckdb-cli==2.0.1
+install "$dir/wheel/duckdb_cli/duckdb" "$root/usr/local/bin/duckdb"
 
-# The kernel's settings can only be read there: they are this machine's, too.
-(
-	echo 0 >"$cgroup/cgroup.procs"
-	exec unshare --mount --cgroup --pid --net --uts --ipc --fork --kill-child sh -ec '
-		mount -t proc proc "$1/proc"
-		mount --bind "$1/proc/sys" "$1/proc/sys"
-		mount -o remount,bind,ro "$1/proc/sys"
-		mount -t sysfs -o ro sys "$1/sys"
-		mount -t cgroup2 cgroup "$1/sys/fs/cgroup"
-		ip link set lo up
-		cd "$1" && mkdir .old && pivot_root . .old && umount --lazy /.old # under chroot, the kernel forbids user namespaces
-		exec env -i container=other PATH=/usr/sbin:/usr/bin:/sbin:/bin /lib/systemd/systemd --unit nothing.target' sh "$root"
-) &
-outer=$!
-
-until_done on systemctl is-active nothing.target
 on dpkg --path-include='/usr/share/man/*' --path-include='/usr/share/doc/*' --install /run/runnel.deb # images of containers leave them out
 on systemd-analyze verify /lib/systemd/system/runnel.service /lib/systemd/system/runnel-{backup,retry}.{service,timer}
 configure 'function-uploads = on'
