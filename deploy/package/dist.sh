@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # Makes what a release has, in bin/dist: for each platform the binary in an archive and a list of what is in
 # it (SBOM), packages for Debian, and checksums of all. The same sources make the same files, byte for byte.
-# Usage: deploy/package/dist.sh VERSION [platform...]
+# Usage: deploy/package/dist.sh [--no-sbom] VERSION [platform...]
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+with_sbom=true
+[ "$1" != --no-sbom ] || { with_sbom=false && shift; } # for tests: its tool takes minutes to compile
 version=$1
 shift
 case $version in # that of a package begins with a digit
@@ -21,7 +23,9 @@ export SOURCE_DATE_EPOCH GOFLAGS="-buildvcs=false -trimpath ${RUNNEL_BUILD_FLAGS
 export GOTOOLCHAIN=go1.26.8 # another one makes another program; the module proxy has it
 rm -rf bin/dist
 mkdir -p bin/dist bin/tools
-for tool in "$nfpm" "$sbom"; do
+tools=("$nfpm")
+! $with_sbom || tools+=("$sbom")
+for tool in "${tools[@]}"; do
 	GOBIN=$PWD/bin/tools GOFLAGS="$GOFLAGS ${RUNNEL_TOOL_FLAGS:-}" go install "$tool"
 done
 
@@ -38,16 +42,18 @@ mkdir "$stage/completion"
 "$stage/runnel" completion zsh >"$stage/completion/_runnel"
 "$stage/runnel" completion fish >"$stage/completion/runnel.fish"
 
-cp -r docs "$stage/docs"
+cp -r docs deploy/seaweedfs "$stage"
 gzip -dc api/console/assets/dist/licenses.txt.gz | tee "$stage/console-licenses.txt" >"$stage/docs/console-licenses.txt"
 for platform in "${platforms[@]}"; do
 	os=${platform%/*} arch=${platform#*/} name=runnel-$version-${platform/\//-}
 	echo "$name"
 	build "$os" "$arch" "$stage/runnel"
-	GOOS=$os GOARCH=$arch bin/tools/cyclonedx-gomod bin -json -noserial -output "bin/dist/$name.sbom.json" -version "$version" "$stage/runnel"
-	# What differs from machine to machine: when this ran, and the hashes of the program that made the list.
-	sed -i -e "s/\"timestamp\": \"[^\"]*\"/\"timestamp\": \"$(date -u -d "@$SOURCE_DATE_EPOCH" +%FT%TZ)\"/" \
-		-e '/"tools": \[/,/"externalReferences"/{/"hashes"/,/\],/d}' "bin/dist/$name.sbom.json"
+	if $with_sbom; then
+		GOOS=$os GOARCH=$arch bin/tools/cyclonedx-gomod bin -json -noserial -output "bin/dist/$name.sbom.json" -version "$version" "$stage/runnel"
+		# What differs from machine to machine: when this ran, and the hashes of the program that made the list.
+		sed -i -e "s/\"timestamp\": \"[^\"]*\"/\"timestamp\": \"$(date -u -d "@$SOURCE_DATE_EPOCH" +%FT%TZ)\"/" \
+			-e '/"tools": \[/,/"externalReferences"/{/"hashes"/,/\],/d}' "bin/dist/$name.sbom.json"
+	fi
 	tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --mode=go=u,go-w \
 		-cf - -C "$stage" runnel man completion console-licenses.txt -C "$PWD" README.md LICENSE CHANGELOG.md | gzip -n9 >"bin/dist/$name.tar.gz"
 	if [ "$os" = linux ]; then
