@@ -56,6 +56,9 @@ deliveryTo: ""
 # Name of a Secret whose "credentials" key holds the credentials for deliveryTo: a file like ~/.aws/credentials for S3,
 # a service account's JSON key for Google Cloud Storage, or the storage account key for Azure.
 deliveryCredentials: ""
+# Serve the S3 API over the store in deliveryTo, which must begin with s3://. Stacks, jobs, crawlers and the console need it.
+# For a SeaweedFS, all buckets should be folders of one: s3://BUCKET/PREFIX?region=us-east-1&endpoint=http://SERVICE:8333.
+serveBuckets: false
 # Alternative to deliveryTo: name of a ReadWriteMany PersistentVolumeClaim. Each bucket is a directory on it.
 deliveryClaim: ""
 

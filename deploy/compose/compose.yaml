@@ -3,6 +3,7 @@
 #   docker build -t runnel --build-arg VERSION="$(git describe --tags --always)" .
 #   docker-compose -f deploy/compose/compose.yaml --profile watch up -d  # the profile adds Prometheus and Grafana
 #   RUNNEL_TRINO=http://trino:8080 docker-compose -f deploy/compose/compose.yaml --profile trino up -d  # see docs/query/trino.md
+#   STORE_SECRET=... docker-compose -f deploy/compose/compose.yaml --env-file deploy/compose/seaweedfs.env --profile seaweedfs up -d
 #
 # All nodes share one machine. In production, use three machines: see docs/operations/deploy.md.
 version: "3.9"
@@ -15,7 +16,12 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
+x-store-key: &store-key
+  AWS_ACCESS_KEY_ID: ${STORE_KEY:-}
+  AWS_SECRET_ACCESS_KEY: ${STORE_SECRET:-}
+
 x-settings: &settings
+  <<: *store-key
   RUNNEL_JOIN: one:7072,two:7072,three:7072
   RUNNEL_BOOTSTRAP_EXPECT: 3
   RUNNEL_PEER: 0.0.0.0:7072
@@ -25,7 +31,8 @@ x-settings: &settings
   RUNNEL_PEER_CA: /etc/runnel/certs/node-ca.crt
   RUNNEL_GRPC_TLS_CLIENT_CA: /etc/runnel/certs/ca.crt
   RUNNEL_TLS_CA: /etc/runnel/certs/ca.crt # for commands run inside the container
-  RUNNEL_DELIVERY_TO: /var/lib/delivery # buckets of delivery streams; shared, because any node may deliver
+  RUNNEL_DELIVERY_TO: ${STORE_URL:-/var/lib/delivery} # the buckets; shared, because any node may deliver
+  RUNNEL_SERVE_BUCKETS: ${SERVE_BUCKETS:-}
   RUNNEL_TRINO: ${RUNNEL_TRINO:-}
   # RUNNEL_TIER_TO: s3://BUCKET/PREFIX?region=NAME # moves older records there; see docs/operations/tiering.md
 
@@ -107,6 +114,18 @@ services:
       RUNNEL_HTTP_TLS_CERT: /etc/runnel/certs/server-three.crt
       RUNNEL_HTTP_TLS_KEY: /etc/runnel/certs/server-three.key
 
+  # One server, because all containers share a disk. For three machines, see docs/operations/seaweedfs.md.
+  seaweedfs:
+    profiles: [seaweedfs]
+    image: chrislusf/seaweedfs:4.18
+    restart: unless-stopped
+    stop_grace_period: 30s
+    security_opt: ["no-new-privileges:true"]
+    entrypoint: [sh, /seaweedfs.sh]
+    command: [/data]
+    environment: *store-key
+    volumes: ["./seaweedfs.sh:/seaweedfs.sh:ro", seaweedfs:/data]
+
   # Trino reads tables through the nodes, so Java must trust their CA. The store holds no secret.
   certificates-trino:
     profiles: [trino]
@@ -155,4 +174,4 @@ services:
       - grafana:/var/lib/grafana
 
 volumes:
-  {authorities: {}, certificates-one: {}, certificates-two: {}, certificates-three: {}, certificates-trino: {}, delivery: {}, one: {}, two: {}, three: {}, prometheus: {}, grafana: {}}
+  {authorities: {}, certificates-one: {}, certificates-two: {}, certificates-three: {}, certificates-trino: {}, delivery: {}, seaweedfs: {}, one: {}, two: {}, three: {}, prometheus: {}, grafana: {}}

@@ -76,7 +76,7 @@ func TestBucketsAreShared(t *testing.T) {
 	all := services(t)
 	for _, name := range nodes {
 		s := all[name]
-		if volume := s.at(s.Environment["RUNNEL_DELIVERY_TO"]); volume != "delivery" {
+		if volume := s.at(interpolate(s.Environment["RUNNEL_DELIVERY_TO"], nil)); volume != "delivery" {
 			t.Errorf("%s delivers to %q", name, volume)
 		}
 	}

@@ -119,6 +119,9 @@ spec:
             {{- if or .Values.deliveryTo .Values.deliveryClaim }}
             - {name: RUNNEL_DELIVERY_TO, value: {{ .Values.deliveryTo | default "/var/lib/delivery" | quote }}}
             {{- end }}
+            {{- if .Values.serveBuckets }}
+            - {name: RUNNEL_SERVE_BUCKETS, value: "on"}
+            {{- end }}
             {{- $cloud := first (splitList "://" (.Values.deliveryTo | default "")) }}
             {{- with .Values.deliveryCredentials }}
             {{- if eq $cloud "azblob" }}

@@ -345,6 +345,17 @@ func TestDelivery(t *testing.T) {
 	}
 }
 
+func TestServeBuckets(t *testing.T) {
+	const store = "s3://runnel/buckets?region=us-east-1&endpoint=http://seaweedfs-s3:8333"
+	for serve, want := range map[bool]string{true: "on", false: ""} {
+		pod := running(t, values{"serveBuckets": serve, "deliveryTo": store, "deliveryCredentials": "store"}).set.Spec.Template.Spec
+		vars, key := environment(pod.Containers[0]), credentials(pod, pod.Containers[0])["AWS_SHARED_CREDENTIALS_FILE"]
+		if vars["RUNNEL_SERVE_BUCKETS"] != want || vars["RUNNEL_DELIVERY_TO"] != store || key != "store/credentials" {
+			t.Errorf("serveBuckets %v: variables %v, credentials %q", serve, vars, key)
+		}
+	}
+}
+
 func TestTiering(t *testing.T) {
 	const aws, google, azure = "AWS_SHARED_CREDENTIALS_FILE", "GOOGLE_APPLICATION_CREDENTIALS", "AZURE_STORAGE_KEY"
 	for _, c := range []struct {
@@ -392,6 +403,9 @@ func TestWrongValues(t *testing.T) {
 		{"backup": values{"to": "/mnt", "claim": "nas"}, "tls": values{"grpc": "web", "operator": "ann"}},
 		{"deliveryTo": "/var/lib/mine"},
 		{"deliveryTo": "ftp://lake"},
+		{"serveBuckets": true},
+		{"serveBuckets": true, "deliveryTo": "gs://"},
+		{"serveBuckets": "off", "deliveryTo": "s3://"},
 		{"updateStrategy": "Recreate"},
 		{"podLabels": values{"app.kubernetes.io/name": "other"}},
 		{"commonLabels": values{"app.kubernetes.io/instance": "other"}},
