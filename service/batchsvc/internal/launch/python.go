@@ -93,7 +93,7 @@ func (j *job) addHint(exception string) string {
 	case slices.Contains([]string{"boto3", "botocore", "pyarrow", "pandas", "numpy"}, module[1]):
 		return exception + "; " + runtimes.PythonModuleRemedy(j.python, strings.Replace(module[1], "botocore", "boto3", 1))
 	default: // its package may have another name
-		return exception + "; add it with --extra-py-files, or install it for " + j.python.Command[0] + " on every node"
+		return exception + "; add it with --extra-py-files, or " + runtimes.PythonModuleRemedy(j.python, "PACKAGE")
 	}
 	return exception
 }
