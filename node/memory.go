@@ -27,7 +27,11 @@ func (n *Node) balanceMemory(context.Context) error {
 	admission.RegisterMetrics(n.registry, n.memory)
 	n.broker.Cluster().Health().Add(admission.Conditions(n.memory))
 	n.memory.OnBalance(n.resizeCaches)
-	n.servers.running.Go(func() { n.memory.Run(n.servers.stopping) })
+	stopReports := admission.ReportKills(n.registry, n.log)
+	n.servers.running.Go(func() {
+		defer stopReports()
+		n.memory.Run(n.servers.stopping)
+	})
 	return nil
 }
 

@@ -135,6 +135,8 @@ func errorOf(r procpool.Result) error {
 		return errTimedOut
 	case r.Failure == procpool.InitError:
 		return fmt.Errorf("the function failed to initialize: %.500s", bytes.ToValidUTF8(r.Payload, []byte("?")))
+	case r.Failure == procpool.LimitExceeded:
+		return fmt.Errorf("the function was %w", r.Cause)
 	case r.Failure == procpool.Crashed:
 		return fmt.Errorf("the function exited (%v); its output is in the node's log at level debug", r.Cause)
 	case r.Cause != nil:

@@ -3,6 +3,7 @@ package procpool
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -19,6 +20,7 @@ import (
 
 // Command is a batch job's program. It is confined like a function, and runs in its scratch directory.
 type Command struct {
+	Name                      string // for the node's log
 	MemoryBytes, ScratchBytes int64
 	Readable                  []string              // besides what every function may read
 	Session                   principal.Credentials // zero without a role
@@ -86,9 +88,11 @@ func (r *commandRun) execute(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	policy.Batch, policy.Env = true, listVariables(env)
+	policy.Kind, policy.Name, policy.Batch, policy.Env = sandbox.Job, r.Name, true, listVariables(env)
 	exit, err := r.runChild(ctx, args, path, policy)
-	if err != nil {
+	if errors.Is(exit, sandbox.ErrOutOfMemory) {
+		return fmt.Errorf("the job was %w", exit)
+	} else if err != nil {
 		return err
 	}
 	return r.Finish(plainFiles{root}, exit)

@@ -35,6 +35,9 @@ func exitFault(err error) *fault {
 	if err == nil {
 		return newFault(Crashed, "Runtime.ExitError", "Runtime exited without providing a reason")
 	}
+	if errors.Is(err, sandbox.ErrOutOfMemory) {
+		return &fault{failure: LimitExceeded, exit: err, Type: "Runtime.OutOfMemory", Message: "the function was " + err.Error()}
+	}
 	return &fault{failure: Crashed, exit: err, Type: "Runtime.ExitError", Message: "Runtime exited with error: " + err.Error()}
 }
 

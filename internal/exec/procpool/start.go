@@ -163,7 +163,7 @@ func (pool *Pool) confine(p *process, runtime runtimes.Runtime) sandbox.Policy {
 	} else if p.layers != nil {
 		p.paths.layers, policy.Execute = p.layers.dir, append(policy.Execute, p.layers.dir)
 	}
-	policy.Env = pool.environment(p, runtime)
+	policy.Kind, policy.Name, policy.Env = sandbox.Function, f.Name, pool.environment(p, runtime)
 	return policy
 }
 

@@ -38,7 +38,7 @@ func (pool *Pool) startProgram(f *Function) (*process, error) {
 		for name, value := range f.Environment {
 			env = append(env, name+"="+value)
 		}
-		p.child, err = sandbox.Start(cmd, sandbox.Policy{Unconfined: true, Env: env})
+		p.child, err = sandbox.Start(cmd, sandbox.Policy{Kind: sandbox.Function, Name: f.Name, Unconfined: true, Env: env})
 	}
 	if err != nil {
 		p.close()

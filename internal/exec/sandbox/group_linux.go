@@ -36,12 +36,8 @@ func (p *Process) reapOrphans() {
 func (p *Process) Suspend(suspend bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	signal := unix.SIGCONT
-	if suspend {
-		signal = unix.SIGSTOP
-	}
 	if !p.stopped {
-		_ = unix.Kill(-p.cmd.Process.Pid, signal)
+		children.suspend(p.cmd.Process.Pid, suspend)
 	}
 }
 

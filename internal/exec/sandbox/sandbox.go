@@ -1,5 +1,6 @@
 // Package sandbox starts a child process with the restrictions that the operating system offers
-// without privileges. The child never outlives its parent.
+// without privileges. The child never outlives its parent. In a container with a memory limit, a watchdog
+// kills children before the kernel would kill the container.
 package sandbox
 
 import (
@@ -17,9 +18,14 @@ type Policy struct {
 	DataBytes int64    // writable virtual memory
 	FileBytes int64    // the size of each written file
 
+	// Kind and Name identify the process in a [Kill].
+	Kind Kind
+	Name string
+
 	Env []string // the whole environment, on every system
 
-	// Unconfined is for the operator's own programs. Only Env applies then, and the child still ends with its parent.
+	// Unconfined is for the operator's own programs. Only Env and the memory watchdog apply then, and the child still
+	// ends with its parent.
 	Unconfined bool
 
 	// Application is for arbitrary programs. They may use IP sockets, list the directories that they can
@@ -50,6 +56,8 @@ type Process struct {
 	cmd     *exec.Cmd
 	release func()
 	wait    func() error // reaps the process once
+	// unwatch is called before the process is reaped. It returns nil unless the watchdog has killed the process.
+	unwatch func() *Kill
 
 	mu      sync.Mutex // held while the process ID is in use, because reaping frees the ID
 	stopped bool
@@ -60,18 +68,20 @@ type Process struct {
 func Start(cmd *exec.Cmd, policy Policy) (*Process, error) {
 	cmd.Env = append([]string{}, policy.Env...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	p := &Process{cmd: cmd, release: func() {}, wait: sync.OnceValue(cmd.Wait)}
+	p := &Process{cmd: cmd, release: func() {}, wait: sync.OnceValue(cmd.Wait), unwatch: func() *Kill { return nil }}
 	if err := p.start(policy); err != nil {
 		_ = p.Stop()
 		return nil, err
 	}
+	p.watch(policy)
 	if policy.Batch {
 		lowerPriority(cmd.Process.Pid, batchNiceness)
 	}
 	return p, nil
 }
 
-// Stop kills the process group, waits for the process and returns how it ended. It may be called repeatedly.
+// Stop kills the process group, waits for the process and returns how it ended, which is [ErrOutOfMemory] if the
+// watchdog has killed it. It may be called repeatedly.
 func (p *Process) Stop() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -80,7 +90,12 @@ func (p *Process) Stop() error {
 		if p.cmd.Process != nil {
 			_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
 			_ = p.cmd.Process.Kill() // in case it has left the group
+			kill := p.unwatch()
 			p.exit = p.wait()
+			if state := p.cmd.ProcessState; kill != nil && state != nil && !state.Exited() { // else it was already done
+				p.exit = ErrOutOfMemory
+				reportKill(*kill)
+			}
 		}
 		p.release()
 	}

@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -40,6 +42,17 @@ func TestMain(m *testing.M) {
 		fmt.Println(err)
 		_, _ = io.ReadAll(os.Stdin)
 		runtime.KeepAlive(p)
+	case "allocate", "fill-file": // the target is a number of MiB
+		mib, _ := strconv.Atoi(target)
+		var held any
+		if os.Args[2] == "allocate" {
+			held = bytes.Repeat([]byte{1}, mib<<20)
+		} else if file, err := os.CreateTemp("/dev/shm", ""); err == nil && os.Remove(file.Name()) == nil {
+			held = file
+			_, _ = file.Write(make([]byte, mib<<20)) // pages that are only read take no memory
+		}
+		defer runtime.KeepAlive(held)
+		fallthrough
 	case "sleep":
 		fmt.Println(nil)
 		time.Sleep(time.Hour)

@@ -45,6 +45,9 @@ func (p *Process) start(Policy) error {
 	return watchdog.Start()
 }
 
+// watch does nothing, because this system has no control groups.
+func (*Process) watch(Policy) {}
+
 // Usage returns the resident memory and the CPU time of the process, if they are known.
 func (*Process) Usage() (residentBytes int64, cpu time.Duration, ok bool) { return 0, 0, false }
 

@@ -38,21 +38,6 @@ func containerLimit(root fs.FS) (least int64) {
 	return least
 }
 
-// ContainerFull reports whether the kernel may soon kill the container. The page cache does not count,
-// because the kernel can drop it.
-func ContainerFull(root fs.FS) bool {
-	for _, g := range limitedGroups(root) {
-		stat, _ := fs.ReadFile(root, path.Join(g.dir, "memory.stat"))
-		for line := range strings.Lines(string(stat)) {
-			name, text, _ := strings.Cut(strings.TrimSpace(line), " ")
-			if used, _ := strconv.ParseInt(text, 10, 64); (name == "anon" || name == "total_rss") && used > g.limit-min(g.limit/8, 128*mib) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // unlimited is below the number with which version 1 says that a group has no limit.
 const unlimited = 1 << 62
 

@@ -3,6 +3,9 @@ package memory
 import (
 	"fmt"
 	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"testing/fstest"
 )
@@ -76,13 +79,34 @@ func TestChildrenGetWhatTheHeapLeaves(t *testing.T) {
 	}
 }
 
-func TestContainerFull(t *testing.T) {
-	for stat, want := range map[string]bool{
-		"": false, "anon 300000000\nfile 530000000\n": false, "anon 480000000\nfile 0\n": true, "rss 1\ntotal_rss 480000000\n": true,
+func TestHeadroom(t *testing.T) {
+	for name, c := range map[string]struct {
+		limit, cores int
+		stat         string // in MiB
+		want         int64
+	}{
+		"empty":                    {1024, 2, "", 896},
+		"the page cache is free":   {1024, 2, "anon 300 file 700 slab_reclaimable 20 kernel 20", 596},
+		"tmpfs is not":             {1024, 2, "anon 300 file 700 shmem 600", -4},
+		"sockets and kernel":       {1024, 2, "anon 300 sock 10 kernel 50 slab_reclaimable 20 pagetables 5", 556},
+		"before Linux 5.18":        {1024, 2, "anon 300 slab_reclaimable 20 slab_unreclaimable 1 pagetables 5 kernel_stack 2", 588},
+		"version 1":                {1024, 2, "rss 1 shmem 1 total_rss 300 total_cache 700 total_shmem 100", 496},
+		"a small container":        {256, 64, "anon 100", 92},
+		"many cores allocate fast": {4096, 4, "", 3840},
+		"the margin has a bound":   {16384, 64, "", 15872},
 	} {
-		root := container(512 * mib)
-		if root["sys/fs/cgroup/memory.stat"] = (&fstest.MapFile{Data: []byte(stat)}); ContainerFull(root) != want {
-			t.Errorf("%q: want %v", stat, want)
+		root, stat := container(int64(c.limit)*mib), ""
+		for pair := range slices.Chunk(strings.Fields(c.stat), 2) {
+			n, _ := strconv.Atoi(pair[1])
+			stat += fmt.Sprintln(pair[0], n*mib)
 		}
+		root["sys/fs/cgroup/memory.stat"] = &fstest.MapFile{Data: []byte(stat)}
+		root["sys/fs/cgroup/memory.current"] = &fstest.MapFile{Data: fmt.Appendln(nil, c.limit*mib)}
+		if got := FindContainer(root, c.cores).Headroom(); got.Bytes != c.want*mib || got.LimitBytes != int64(c.limit)*mib {
+			t.Errorf("%s: got %+v, want %d MiB", name, got, c.want)
+		}
+	}
+	if FindContainer(fstest.MapFS{}, 2) != nil {
+		t.Error("found a container without a limit")
 	}
 }

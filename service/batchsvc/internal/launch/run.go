@@ -103,7 +103,7 @@ func (j *job) run(ctx context.Context) (err error) {
 		return err
 	}
 	command := procpool.Command{
-		MemoryBytes: j.memoryBytes(j.Kind, j.Large), ScratchBytes: j.ScratchBytes(),
+		Name: j.Name, MemoryBytes: j.memoryBytes(j.Kind, j.Large), ScratchBytes: j.ScratchBytes(),
 		Readable: slices.Concat(j.python.Readable, j.spark.Java.Readable, j.spark.JarDirs, j.spark.Jars(), []string{j.spark.Home, j.sdk()}),
 		Stdout:   cmp.Or(j.Stdout, io.Discard), Stderr: io.MultiWriter(&j.stderr, cmp.Or(j.Stderr, io.Discard)), Finish: j.finish,
 		Prepare: func(dir *os.Root, path string, env map[string]string) ([]string, error) {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/runnel-io/runnel/internal/exec/sandbox"
 	"github.com/runnel-io/runnel/service/querysvc/internal/dialect/library"
 )
 
@@ -65,7 +66,11 @@ var (
 
 // exitError explains why a stopped process ended.
 func (s *Session) exitError(p *process) error {
-	exit := fmt.Sprint(p.child.Stop())
+	ended := p.child.Stop()
+	if errors.Is(ended, sandbox.ErrOutOfMemory) {
+		return errorf(Exhausted, "the query was %v", ended)
+	}
+	exit := fmt.Sprint(ended)
 	class, message := "", string(p.stderr)
 	if match := exception.FindStringSubmatch(message); match != nil {
 		class = match[1]

@@ -3,13 +3,11 @@ package duckdb
 import (
 	"context"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"syscall"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/exec/sandbox"
-	"github.com/runnel-io/runnel/internal/host/memory"
 )
 
 const (
@@ -46,10 +44,6 @@ func (s *Session) monitor(ctx context.Context, child *sandbox.Process, done <-ch
 		resident, cpu, known := child.Usage()
 		if resident > residentLimit(s.config.MemoryBytes) {
 			return s.memoryError()
-		}
-		// In a small container, even the lowest limits of queries exceed what the node leaves them.
-		if memory.ContainerFull(os.DirFS("/")) {
-			return errorf(Exhausted, "the query was stopped because the node's container is nearly out of memory; retry later, read less data, or raise the container's limit")
 		}
 		if !known || cpu > interactiveCPU {
 			child.LowerPriority()

@@ -60,7 +60,7 @@ func (s *Session) policy(files []string) sandbox.Policy {
 		code = append(code, filepath.Join(dir, "..", "lib")) // conda links DuckDB dynamically
 	}
 	return sandbox.Policy{
-		Execute: code,
+		Kind: sandbox.Query, Execute: code,
 		// DuckDB does not start without /proc/self/cgroup, which no rule can name before the fork.
 		// Landlock still hides the memory, environment and descriptors of other processes.
 		Read:  append([]string{"/etc/ld.so.cache", "/dev/urandom", "/proc", "/sys/devices/system/cpu", "/sys/fs/cgroup"}, files...),
