@@ -226,13 +226,6 @@ func (h *Handler) answer(a *answer, r *http.Request, b *body) Events {
 	return events
 }
 
-// mediaType is the Content-Type without parameters. The real service compares it
-// with them; there is nothing to gain from that.
-func mediaType(r *http.Request) string {
-	media, _, _ := strings.Cut(r.Header.Get("Content-Type"), ";")
-	return strings.ToLower(strings.TrimSpace(media))
-}
-
 // dispatch finds the operation and does it. It tells whether the body is still looked
 // at by others.
 func (h *Handler) dispatch(a *answer, r *http.Request, b *body) (events Events, held bool) {

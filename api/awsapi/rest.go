@@ -30,6 +30,9 @@ func (h *Handler) serveREST(a *answer, r *http.Request, op *operation, values []
 	a.operation = op.metric
 	req := &Request{HTTP: r.WithContext(r.Context()), id: a.id} // a copy: the signature covers r as it was sent
 	op.route.SetLabels(req.HTTP, values)
+	if h.guard.Decides() {
+		req.HTTP.Header = withoutUnsignedType(r)
+	}
 	defer h.audited(a, req, op)
 	b, err := h.openBody(a, r, req, op)
 	if b != nil {

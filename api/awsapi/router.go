@@ -157,9 +157,13 @@ func (t *router) find(r *http.Request) routed {
 	if sc == nil || name == "" && target != "" {
 		return routed{}
 	}
-	isForm := r.Method == http.MethodPost && mediaType(r) == typeForm || r.Method == http.MethodGet && r.URL.Query().Has("Action")
-	if len(sc.query) > 0 && isForm && r.URL.Path == "/" {
-		return routed{api: sc.query[0], query: sc.query}
+	if len(sc.query) > 0 && r.URL.Path == "/" {
+		if isForm(r, &signature) {
+			return routed{api: sc.query[0], query: sc.query}
+		}
+		if name != "" && r.Method == http.MethodPost { // or an unsigned type could turn a form into a REST call
+			return routed{api: sc.first}
+		}
 	}
 	found := matchRoute(sc.routes, r)
 	if s3 := t.scopes["s3"]; s3 != nil && found.op == nil && name == "" && isFormUpload(r) {

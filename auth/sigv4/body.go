@@ -46,6 +46,8 @@ type Body struct {
 	length   int64
 	read     int64
 	err      error
+
+	lengthLost bool // Content-Length is signed but did not arrive, so only reading the body can supply it
 }
 
 // NewBody returns the body of r, which is a request to the service with that signing name.
@@ -82,12 +84,14 @@ func NewBody(r *http.Request, service string) (*Body, error) {
 		}
 		b.digest = sha256.New()
 	}
+	b.lengthLost = r.ContentLength < 0 && b.chunks == nil && s.Covers("content-length")
 	return b, nil
 }
 
 // Declared reports whether the headers say what the signature covers of the body. If they do not,
 // the signature covers the body's digest, and cannot be verified before all of the body is read.
-func (b *Body) Declared() bool { return b.declared != "" }
+// The same holds if it covers a Content-Length that was removed on the way.
+func (b *Body) Declared() bool { return b.declared != "" && !b.lengthLost }
 
 // Len returns the number of bytes that Read returns in all, or -1 if that is unknown.
 func (b *Body) Len() int64 { return b.length }

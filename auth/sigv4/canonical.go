@@ -10,9 +10,9 @@ import (
 	"strings"
 )
 
-// canonical appends what of r is signed to b. It returns nil if r lacks a signed
-// header: then no signature fits.
-func (s *Signature) canonical(b []byte, r *http.Request, query url.Values, length int, payloadHash string) []byte {
+// canonical appends the canonical request of r to b, with the headers in guess replacing those of r.
+// It returns nil if a signed header is missing, because no signature can then match.
+func (s *Signature) canonical(b []byte, r *http.Request, guess map[string]string, query url.Values, length int, payloadHash string) []byte {
 	b = append(b, r.Method...)
 	b = append(b, '\n')
 	if s.Service() == serviceS3 { // an object's key may have dots and empty segments
@@ -25,7 +25,9 @@ func (s *Signature) canonical(b []byte, r *http.Request, query url.Values, lengt
 	b = append(b, '\n')
 	for name := range strings.SplitSeq(s.headers, ";") {
 		b = append(append(b, name...), ':')
-		if b = appendHeader(b, r, name, length); b == nil {
+		if value, ok := guess[name]; ok {
+			b = append(b, value...)
+		} else if b = s.appendHeader(b, r, name, length); b == nil {
 			return nil
 		}
 		b = append(b, '\n')
@@ -93,16 +95,19 @@ func appendQuery(b []byte, query url.Values) []byte {
 }
 
 // appendHeader appends the values of a header, or returns nil if it was not sent.
-func appendHeader(b []byte, r *http.Request, name string, length int) []byte {
+func (s *Signature) appendHeader(b []byte, r *http.Request, name string, length int) []byte {
 	switch name {
 	case "host", ":authority":
 		return appendCollapsed(b, r.Host)
 	case "content-length": // which HTTP/2 need not send
+		if length < 0 {
+			return nil
+		}
 		return strconv.AppendInt(b, int64(length), 10)
 	}
-	values := r.Header.Values(name)
-	if name == "transfer-encoding" { // which net/http takes out of the headers
-		values = r.TransferEncoding
+	values := headerValues(r, name)
+	if len(values) == 0 {
+		values = s.hoisted(name)
 	}
 	if len(values) == 0 {
 		return nil

@@ -3,10 +3,13 @@
 // that in constant time; it signs nothing and knows no keys.
 //
 // It is stricter than the scheme where that keeps a signature from standing for two
-// requests: host, Content-Type and every X-Amz- header that is sent must be signed,
-// signed headers are named once, in order and in lower case, and a query that cannot
-// be read is refused. Signatures for S3 follow its rules: the path is not normalized, and
-// Content-Type need not be signed. Presigned S3 URLs may also use Signature Version 2.
+// requests: host and every X-Amz- header that is sent must be signed, signed headers are
+// named once, in order and in lower case, and a query that cannot be read is refused.
+// Signatures for S3 follow its rules: the path is not normalized, and presigned URLs may
+// also use Signature Version 2.
+//
+// As on AWS, Content-Type need not be signed, so a server must not let an unsigned one change
+// what a request means. Signed hop-by-hop headers such as Connection need not arrive.
 package sigv4
 
 // Error is why a request is refused, in the words that SDKs and people know.

@@ -40,6 +40,24 @@ func S3Path(r *http.Request) string {
 	return path
 }
 
+// hoistable has the prefixes of the headers that the S3 API also reads from the query, and with the same effect.
+// Headers that select an operation or say how to read the body are not among them.
+var hoistable = strings.Fields(`cache-control content-md5 x-amz-acl x-amz-checksum-sha x-amz-expected-bucket-owner x-amz-meta-
+	x-amz-request-payer x-amz-sdk-checksum-algorithm x-amz-server-side-encryption x-amz-storage-class x-amz-tagging`)
+
+// hoisted returns the value that a presigned S3 URL has in its query for a signed header. Version 2 of the
+// JavaScript SDK copies headers there and signs both, so the holder of the URL need not send them.
+func (s *Signature) hoisted(header string) (values []string) {
+	if s.Service() != serviceS3 || !slices.ContainsFunc(hoistable, func(prefix string) bool { return strings.HasPrefix(header, prefix) }) {
+		return nil
+	}
+	// The query may spell a name in several ways, and the API would then use any of them.
+	if spellings := s.spellings[header]; len(spellings) == 1 {
+		return s.query[spellings[0]]
+	}
+	return nil
+}
+
 // algorithmV2 marks a presigned S3 URL with Signature Version 2. boto3 and version 1 of the AWS CLI
 // generate these by default in the older regions.
 const algorithmV2 = "HMAC-SHA1"

@@ -6,6 +6,9 @@ import (
 	"net/url"
 	"testing"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 )
 
 func TestS3Path(t *testing.T) {
@@ -48,4 +51,36 @@ func FuzzVersion2(f *testing.F) {
 			t.Error("a changed URL is accepted")
 		}
 	})
+}
+
+func TestSignedHeaderInTheQuery(t *testing.T) {
+	for _, c := range []struct {
+		service, query, header, sent string
+		ok                           bool
+	}{
+		{"s3", "x-amz-acl=private", "X-Amz-Acl", "", true},
+		{"s3", "Cache-Control=private", "Cache-Control", "", true},
+		{"s3", "x-amz-acl=private", "X-Amz-Acl", "private", true},
+		{"s3", "x-amz-acl=private", "X-Amz-Acl", "public-read", false},
+		{"s3", "x-amz-acl=public-read", "X-Amz-Acl", "", false},
+		{"s3", "x-amz-acl=private&X-Amz-Acl=public-read", "X-Amz-Acl", "", false},
+		{"s3", "", "X-Amz-Acl", "", false},
+		{"s3", "x-amz-copy-source=private", "X-Amz-Copy-Source", "", false},
+		{"lambda", "x-amz-acl=private", "X-Amz-Acl", "", false},
+	} {
+		r := httptest.NewRequest(http.MethodPut, "/bucket/key?"+c.query, nil)
+		r.Header.Set(c.header, "private")
+		signed, _, err := v4.NewSigner().PresignHTTP(t.Context(), aws.Credentials{AccessKeyID: exampleID, SecretAccessKey: exampleSecret},
+			r, hashHex(nil), c.service, "eu-west-1", kinesisTime, func(o *v4.SignerOptions) { o.DisableHeaderHoisting = true })
+		if err != nil {
+			t.Fatal(err)
+		}
+		r = httptest.NewRequest(http.MethodPut, signed, nil)
+		if c.sent != "" {
+			r.Header.Set(c.header, c.sent)
+		}
+		if err := verify(NewVerifier(), r, nil, Terms{exampleSecret, c.service, kinesisTime}); (err == nil) != c.ok {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
 }

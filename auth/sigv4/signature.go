@@ -17,8 +17,9 @@ type Signature struct {
 	headers    string // names, by semicolons
 	signature  string
 	date       string
-	expires    string     // in the query only
-	query      url.Values // nil: signed in the header
+	expires    string              // in the query only
+	query      url.Values          // nil: signed in the header
+	spellings  map[string][]string // of the names in query, by name in lower case
 }
 
 // Read reads the signature of r, which is refused if a part is missing.
@@ -56,7 +57,11 @@ func readQuery(query url.Values) (Signature, error) {
 	s := Signature{
 		algorithm: query.Get("X-Amz-Algorithm"), credential: query.Get("X-Amz-Credential"), headers: query.Get("X-Amz-SignedHeaders"),
 		signature: query.Get("X-Amz-Signature"), date: query.Get("X-Amz-Date"), expires: query.Get("X-Amz-Expires"),
-		Token: query.Get("X-Amz-Security-Token"), query: query,
+		Token: query.Get("X-Amz-Security-Token"), query: query, spellings: map[string][]string{},
+	}
+	for name := range query {
+		lower := strings.ToLower(name)
+		s.spellings[lower] = append(s.spellings[lower], name)
 	}
 	s.name()
 	return s, nil

@@ -90,10 +90,13 @@ func (v *Verifier) verify(s *Signature, r *http.Request, length int, payloadHash
 		}
 	}
 	sc.secret = t.Secret
-	if !v.fits(s, sc, stamp, s.canonical(make([]byte, 0, 1024), r, query, length, payloadHash)) {
-		return sc, "", invalid(messageWrong)
+	buf := make([]byte, 0, 1024)
+	for _, guess := range s.guesses(r) {
+		if v.fits(s, sc, stamp, s.canonical(buf, r, guess, query, length, payloadHash)) {
+			return sc, stamp, nil
+		}
 	}
-	return sc, stamp, nil
+	return sc, "", s.mismatch(r, length)
 }
 
 // fits computes the signature of a canonical request and compares.
@@ -199,9 +202,7 @@ func (s *Signature) covers(r *http.Request) error {
 		return invalid("'Host' or ':authority' must be a 'SignedHeader' in the AWS Authorization.")
 	}
 	for name := range r.Header {
-		// For S3 the type does not change what a request means, and presigned URLs do not cover it.
-		if (name == "Content-Type" && s.Service() != serviceS3 || strings.HasPrefix(name, "X-Amz-") || s.namesVideoStream(name)) &&
-			!s.names(strings.ToLower(name)) && !s.mayOmit(name) {
+		if (strings.HasPrefix(name, "X-Amz-") || s.namesVideoStream(name)) && !s.Covers(strings.ToLower(name)) && !s.mayOmit(name) {
 			return invalid("'" + name + "' must be a 'SignedHeader' in the AWS Authorization.")
 		}
 	}
@@ -218,8 +219,8 @@ func isHeaderName(name string) bool {
 	return true
 }
 
-// names tells whether a header is signed.
-func (s *Signature) names(header string) bool {
+// Covers reports whether a header, named in lower case, is among the SignedHeaders.
+func (s *Signature) Covers(header string) bool {
 	for name := range strings.SplitSeq(s.headers, ";") {
 		if name == header {
 			return true

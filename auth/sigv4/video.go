@@ -4,10 +4,10 @@ import "net/http"
 
 const serviceVideo = "kinesisvideo"
 
-// mayOmit reports whether a header may be unsigned because AWS's video producers add it after signing. None
-// can change a request: the API ignores the type, the token must belong to the key, and the hash is signed anyway.
+// mayOmit reports whether a header may be unsigned because AWS's video producers add it after signing. Neither
+// can change a request: the token must belong to the key, and the hash is signed anyway.
 func (s *Signature) mayOmit(header string) bool {
-	return s.Service() == serviceVideo && (header == "Content-Type" || header == "X-Amz-Security-Token" || header == "X-Amz-Content-Sha256")
+	return s.Service() == serviceVideo && (header == "X-Amz-Security-Token" || header == "X-Amz-Content-Sha256")
 }
 
 // namesVideoStream reports whether a header is the target of PutMedia, which must be signed.

@@ -2,7 +2,7 @@
 // Otherwise a handler would send its data to AWS.
 "use strict";
 
-// Under strict auth the node requires a signed Content-Type, except for S3. This SDK never signs it.
+// This SDK never signs Content-Type. Strict nodes of earlier releases, which a handler may call, require that except for S3.
 function signContentType(signer) {
   const signable = signer.isSignableHeader;
   signer.isSignableHeader = function (name) {
