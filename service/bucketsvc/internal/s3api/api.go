@@ -171,7 +171,7 @@ type options struct{ parameters, headers []string }
 
 func (op *operation) options() options {
 	const (
-		parameters = "x-id AWSAccessKeyId Signature Expires content-type content-md5 "
+		parameters = "x-id AWSAccessKeyId Signature Expires "
 		headers    = "algorithm credential date expires signedheaders signature security-token content-sha256 decoded-content-length " +
 			"trailer te user-agent api-version account-id expected-bucket-owner request-payer sdk-* checksum-* "
 	)
@@ -200,8 +200,10 @@ func (o options) read(r *http.Request) (url.Values, http.Header, error) {
 	header := r.Header.Clone()
 	for name, values := range query {
 		canonical := http.CanonicalHeaderKey(name)
-		isHeader := strings.HasPrefix(canonical, "X-Amz-") || name == "content-type" || name == "content-md5"
+		isHeader := strings.HasPrefix(canonical, "X-Amz-") || slices.Contains(contentHeaders, strings.ToLower(name)) && name != "Expires" || canonical == "Content-Md5"
 		switch {
+		case canonical == "Content-Type" && query.Has("X-Amz-Algorithm"):
+			header[canonical] = values // Signature Version 4 covers the parameter, whereas the header may be unsigned
 		case canonical == "X-Amz-Checksum-Crc32" && values[0] == "AAAAAA==":
 			// The JavaScript SDK presigns every upload with the checksum of an empty body.
 		case isHeader && header[canonical] == nil:
