@@ -31,7 +31,7 @@ func (c core) Register(r *service.Registry) error {
 		},
 		// Channels are delivery streams that are managed through the Kinesis API.
 		Fits: n.delivery.Admit, Prepare: n.delivery.Prepare, MakeTable: n.delivery.CreateChannelTable, DropTable: n.delivery.DropChannelTable,
-		QueueLabels: n.queues.Labels, AdmitPolicy: admitPolicy,
+		QueueLabels: n.queues.Labels, AdmitPolicy: admitPolicy, AwaitPolicy: n.awaitPolicies,
 	}))
 	s := r.GRPC(grpcapi.BuiltinRules(home))
 	served, _ := n.forClients()

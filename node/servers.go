@@ -96,7 +96,7 @@ func (n *Node) serveGRPC(s *servers) error {
 func (n *Node) grpcAccess(responses memory.Use) grpcapi.Access {
 	return grpcapi.Access{
 		Guard: n.guard(), Audit: n.cfg.Audit, Home: n.home(), IteratorStream: n.broker.IteratorStream, ConsumerARN: n.broker.ConsumerARN, Schema: firehose.Schema,
-		Now: n.cfg.Broker.Now, ResponseMemory: n.memory.Share(responses), NoLocalOperators: n.cfg.NoLocalOperators,
+		Now: n.cfg.Broker.Now, ResponseMemory: n.memory.Share(responses), NoLocalOperators: n.cfg.NoLocalOperators, Revision: n.metadataIndex,
 	}
 }
 

@@ -22,6 +22,10 @@ func AwaitMetadata(ctx context.Context, b *broker.Broker, timeout time.Duration)
 	fanout.AwaitMetadata(ctx, b, timeout)
 }
 
+// AwaitPolicies waits until every node enforces the resource policies that have been committed. It gives up
+// on a node that does not confirm that within a few seconds.
+func AwaitPolicies(ctx context.Context, b *broker.Broker) { fanout.AwaitPolicies(ctx, b) }
+
 // PolicyGate returns a check that rejects a policy while the cluster may have nodes too old to read it.
 func PolicyGate(c *cluster.Cluster) func(context.Context, *policy.Policy) error {
 	return formatgate.Policies(c)

@@ -44,6 +44,9 @@ type Access struct {
 	ResponseBytes    int64
 	ResponseMemory   *memory.Share // if set, replaces ResponseBytes
 	NoLocalOperators bool          // calling from the node's machine does not make an operator
+	// Revision, if set, changes whenever the guard's keys or resource policies do. An open stream then
+	// authorizes its next message anew, instead of at its next periodic review. It must not block.
+	Revision func() uint64
 }
 
 // Guarded are the options of a server whose callers are asked who they are. Without them

@@ -15,7 +15,7 @@ import (
 )
 
 // session is a call with many messages. Who makes it is asked once; what he may, once for
-// each stream and consumer that he names and then every watchEvery.
+// each stream and consumer that he names, and then every watchEvery and after each change of Access.Revision.
 type session struct {
 	gate    *gate
 	caller  auth.Caller
@@ -23,7 +23,7 @@ type session struct {
 	lasting bool // it goes on by itself once it is allowed: it ends when it is not any more
 
 	mu      sync.Mutex
-	allowed map[broker.Resource]bool
+	allowed map[broker.Resource]uint64 // the Access.Revision at which each was allowed
 }
 
 const (
@@ -56,7 +56,7 @@ func (g *gate) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo
 		return handle(srv, &guardedStream{ss, ctx})
 	}
 	s := &session{
-		gate: g, caller: g.caller(ss.Context()), action: r.actions(nil)[0], allowed: map[broker.Resource]bool{},
+		gate: g, caller: g.caller(ss.Context()), action: r.actions(nil)[0], allowed: map[broker.Resource]uint64{},
 		lasting: info.FullMethod == runnelv1.RecordService_Subscribe_FullMethodName,
 	}
 	if err := g.authenticate(ss.Context(), &s.caller, info.FullMethod); err != nil {
@@ -79,18 +79,23 @@ func allow(ctx context.Context, r broker.Resource) error {
 	if !ok {
 		return nil
 	}
+	var revision uint64 // read before the policies, so that a change in between is noticed next time
+	if current := s.gate.cfg.Revision; current != nil {
+		revision = current()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.allowed[r] {
+	at, known := s.allowed[r]
+	if known && at == revision {
 		return nil
 	}
 	if err := s.ask(r); err != nil {
 		return err
 	}
-	if len(s.allowed) >= maxAllowed {
+	if !known && len(s.allowed) >= maxAllowed {
 		clear(s.allowed)
 	}
-	s.allowed[r] = true
+	s.allowed[r] = revision
 	return nil
 }
 

@@ -33,7 +33,7 @@ func TestSessionsEndWithTheirKeys(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			keys := &lockable{}
 			g := newGate(Access{Guard: auth.New(auth.Config{Mode: auth.Strict, Keys: keys})})
-			s := &session{gate: g, allowed: map[broker.Resource]bool{}}
+			s := &session{gate: g, allowed: map[broker.Resource]uint64{}}
 			ctx, end := context.WithCancelCause(t.Context())
 			defer end(nil)
 			go watch(ctx, s.review, end)

@@ -12,6 +12,7 @@ import (
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 	"github.com/runnel-io/runnel/service/internal/bucketclaim"
+	"github.com/runnel-io/runnel/service/internal/fanout"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -150,7 +151,10 @@ func (s *Service) assignBucket(ctx context.Context, bucket, account string) erro
 		claim.Settings.DropLifecycle()
 	}
 	claim.Account = account
-	return bucketclaim.Set(ctx, s.broker, bucket, claim)
+	if err = bucketclaim.Set(ctx, s.broker, bucket, claim); err == nil && s.env.Strict {
+		fanout.AwaitPolicies(ctx, s.broker)
+	}
+	return err
 }
 
 func (s *Service) bucketIsEmpty(ctx context.Context, bucket string) (bool, error) {

@@ -24,7 +24,7 @@ func (s service) deleteResourcePolicy() awsapi.Operation {
 			if policy == "" {
 				return nil, stream.Errorf(stream.CodeNotFound, "No resource policy found for resource ARN %s.", r.Text("ResourceARN"))
 			}
-			return nil, of.SetPolicy(ctx, "")
+			return nil, s.setPolicy(ctx, of, "")
 		}),
 	}
 }

@@ -32,9 +32,18 @@ func (s service) putResourcePolicy() awsapi.Operation {
 			if err != nil {
 				return nil, err
 			}
-			return nil, of.SetPolicy(ctx, string(text))
+			return nil, s.setPolicy(ctx, of, string(text))
 		}),
 	}
+}
+
+// setPolicy replaces a resource's policy, or removes it if text is "", and returns once the nodes enforce that.
+func (s service) setPolicy(ctx context.Context, of labeled, text string) error {
+	err := of.SetPolicy(ctx, text)
+	if err == nil && s.awaitPolicy != nil {
+		s.awaitPolicy(ctx)
+	}
+	return err
 }
 
 // checkPolicy refuses what cannot be a policy, and what would not be understood.

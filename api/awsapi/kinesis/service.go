@@ -128,6 +128,8 @@ type Config struct {
 	Prepare func(ctx context.Context, caller *auth.Caller, name string, d *definition.Definition) error
 	// AdmitPolicy, if set, can reject a valid resource policy.
 	AdmitPolicy func(context.Context, *policy.Policy) error
+	// AwaitPolicy, if set, delays the response to a change of a resource policy until the nodes enforce it.
+	AwaitPolicy func(context.Context)
 	// MakeTable makes the table that the channel of a full name is to deliver to, and DropTable removes it
 	// if there is no channel after all.
 	MakeTable func(ctx context.Context, name string, c *definition.Channel) error
@@ -148,7 +150,8 @@ func Service(b Broker, cfg Config) awsapi.Service {
 		broker: b, home: homeOf(b), answers: &answers{cfg.Memory.Share(memory.AWSReads)},
 		tailAnswers: &answers{cfg.Memory.Share(memory.AWSTailReads)}, events: &answers{cfg.Memory.Share(memory.AWSEvents)},
 		observe: cfg.Observe, fits: cfg.Fits, makeTable: cfg.MakeTable, dropTable: cfg.DropTable, channelID: cfg.ChannelID,
-		queueLabels: cfg.QueueLabels, prepare: cfg.Prepare, admitPolicy: cfg.AdmitPolicy, pace: pace.New(time.Now(), runtime.GOMAXPROCS(0)),
+		queueLabels: cfg.QueueLabels, prepare: cfg.Prepare, admitPolicy: cfg.AdmitPolicy, awaitPolicy: cfg.AwaitPolicy,
+		pace: pace.New(time.Now(), runtime.GOMAXPROCS(0)),
 	}
 	return awsapi.Service{
 		Target:    "Kinesis_20131202",
@@ -221,6 +224,7 @@ type service struct {
 	fits        func(name string, d *definition.Definition) error                                           // may be nil
 	prepare     func(ctx context.Context, caller *auth.Caller, name string, d *definition.Definition) error // may be nil
 	admitPolicy func(context.Context, *policy.Policy) error                                                 // may be nil
+	awaitPolicy func(context.Context)                                                                       // may be nil
 	makeTable   func(ctx context.Context, name string, c *definition.Channel) error
 	dropTable   func(ctx context.Context, c *definition.Channel) error
 	channelID   func() string

@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/auth/policy"
 	"github.com/runnel-io/runnel/service/internal/bucketclaim"
+	"github.com/runnel-io/runnel/service/internal/fanout"
 )
 
 const maxPolicy = 20 << 10
@@ -107,7 +108,23 @@ func (c *call) putPolicy() error {
 	if err != nil {
 		return err
 	}
-	return c.configure(func(s bucketclaim.Settings) { s[bucketclaim.AccessPolicy] = string(data) })
+	return c.changePolicy(func(s bucketclaim.Settings) { s[bucketclaim.AccessPolicy] = string(data) })
+}
+
+// changePolicy returns once the nodes enforce the change. It waits even if the policy stays the same,
+// because the call may be a retry.
+func (c *call) changePolicy(change func(bucketclaim.Settings)) error {
+	err := c.configure(change)
+	if err == nil {
+		c.awaitPolicy()
+	}
+	return err
+}
+
+func (c *call) awaitPolicy() {
+	if env := c.Buckets.Env; env.Strict {
+		fanout.AwaitPolicies(c.ctx, env.Broker)
+	}
 }
 
 func (c *call) getPolicy() error {
@@ -115,7 +132,7 @@ func (c *call) getPolicy() error {
 }
 
 func (c *call) deletePolicy() error {
-	return c.configure(func(s bucketclaim.Settings) { delete(s, bucketclaim.AccessPolicy) })
+	return c.changePolicy(func(s bucketclaim.Settings) { delete(s, bucketclaim.AccessPolicy) })
 }
 
 // putACL accepts only what getACL reports, so it stores nothing. servedValues limits the canned ACLs.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/registry"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
 )
 
 // firstRegion is where S3 has no location constraint, and where creating one's own bucket again succeeds.
@@ -56,7 +57,13 @@ func (c *call) headBucket() error {
 	return nil
 }
 
-func (c *call) deleteBucket() error { return c.Buckets.Delete(c.ctx, c.bucket) }
+func (c *call) deleteBucket() error {
+	err := c.Buckets.Delete(c.ctx, c.bucket)
+	if err == nil && c.bucket.Settings[bucketclaim.AccessPolicy] != "" {
+		c.awaitPolicy() // or it could apply to the next bucket of that name
+	}
+	return err
+}
 
 func (c *call) listBuckets() error {
 	const most = 10000
