@@ -147,3 +147,10 @@ keep_running() {
 	echo "In another shell:  source $work/env"
 	wait "$node" || die "the node stopped: $(tail "$work/node.log")"
 }
+
+# test/production runs the examples on a cluster. It names a file that replaces start_node and start_postgres.
+replace_servers() {
+	# shellcheck disable=SC1090
+	[ -z "${EXAMPLE_SERVERS:-}" ] || source "$EXAMPLE_SERVERS"
+}
+replace_servers

@@ -47,3 +47,5 @@ start_postgres() {
 warehouse() { runnel query --warehouse default "$@"; }
 
 sql() { psql --no-psqlrc --quiet -v ON_ERROR_STOP=1 -P pager=off -P footer=off "$@"; }
+
+replace_servers

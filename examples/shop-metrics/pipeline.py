@@ -5,6 +5,7 @@ This is plain boto3: only the endpoint is specific to Runnel.
 
 import argparse
 import json
+import os
 import random
 import sys
 import time
@@ -35,7 +36,8 @@ def wait_until(what: str, done: Callable[[], bool]) -> None:
 
 class Pipeline:
     def __init__(self, endpoint: str) -> None:
-        session = boto3.Session(aws_access_key_id="any", aws_secret_access_key="any", region_name=REGION)
+        key, secret = os.getenv("AWS_ACCESS_KEY_ID", "any"), os.getenv("AWS_SECRET_ACCESS_KEY", "any")
+        session = boto3.Session(key, secret, os.getenv("AWS_SESSION_TOKEN"), region_name=REGION)
         self.kinesis = session.client("kinesis", endpoint_url=endpoint)
         self.analytics = session.client("kinesisanalytics", endpoint_url=endpoint)
         self.firehose = session.client("firehose", endpoint_url=endpoint)

@@ -88,7 +88,7 @@ class User:
 
     def __init__(self, node, version=1, region="us-east-1", account=ACCOUNT, key=None):
         self.node, self.version, self.region, self.account = node, version, region, account
-        self.key = key or {"id": account, "secret": "any"}
+        self.key = key or node.key_of(account)
         self.api = self.client("kinesisanalytics" if version == 1 else "kinesisanalyticsv2")
         self.api.meta.events.register("after-call", check_response)
         self.kinesis = self.client("kinesis")

@@ -10,23 +10,32 @@ import pytest
 from botocore.exceptions import ClientError
 
 import pacing
-from nodes import running
+from nodes import EXTERNAL, shared
 
 pacing.install()
 
 ACCOUNT = "000000000000"
 MAX_HASH = 2**128 - 1
-MOMENT = 0.3  # seconds
+MOMENT = 0 if EXTERNAL else 0.3  # seconds
 
 
 def pytest_addoption(parser):
     parser.addoption("--nodes", default="1", help="how many nodes the tests that share a node are given")
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "own_nodes: starts nodes, or needs their flags, files or logs; skipped on an external cluster")
+
+
+def pytest_runtest_setup(item):
+    if EXTERNAL and item.get_closest_marker("own_nodes"):
+        pytest.skip("needs nodes of its own")
+
+
 @pytest.fixture(scope="session")
 def node(request):
     """A node without quotas, or several, on which each state of a stream lasts a moment."""
-    with running("--quotas", "off", "--lifecycle-delay", f"{MOMENT}s", "--nodes", request.config.getoption("--nodes")) as n:
+    with shared("--quotas", "off", "--lifecycle-delay", f"{MOMENT}s", "--nodes", request.config.getoption("--nodes")) as n:
         yield n
 
 
@@ -35,7 +44,7 @@ def kinesis(node):
     return node.client()
 
 
-_serial = itertools.count()
+_serial = itertools.count(int(time.time()) * 1000 if EXTERNAL else 0)  # an external cluster may hold those of an earlier run
 
 
 def new_name(prefix="s"):

@@ -43,7 +43,24 @@ func must[T any](v T, err error) func(*testing.T) T {
 func (s session) create(name string, shards int32) {
 	s.t.Helper()
 	must(s.CreateStream(s.ctx, &kinesis.CreateStreamInput{StreamName: aws.String(name), ShardCount: aws.Int32(shards)}))(s.t)
+	if external() {
+		s.t.Cleanup(func() { s.remove(name) })
+	}
 	awaitActive(s.ctx, s.t, s.Client, name)
+}
+
+// remove deletes a stream unless the test has, and waits until listings omit it.
+func (s session) remove(name string) {
+	_, err := s.DeleteStream(s.ctx, &kinesis.DeleteStreamInput{StreamName: &name, EnforceConsumerDeletion: aws.Bool(true)})
+	if err != nil {
+		wantError[*types.ResourceNotFoundException](s.t, err, "")
+	}
+	gone := kinesis.NewStreamNotExistsWaiter(s.Client, func(o *kinesis.StreamNotExistsWaiterOptions) {
+		o.MinDelay, o.MaxDelay = 50*time.Millisecond, 200*time.Millisecond
+	})
+	if err := gone.Wait(s.ctx, &kinesis.DescribeStreamInput{StreamName: &name}, time.Minute); err != nil {
+		s.t.Error(err)
+	}
 }
 
 func (s session) shards(name string) []types.Shard {
@@ -206,6 +223,7 @@ func TestPagination(t *testing.T) {
 }
 
 func TestErrors(t *testing.T) {
+	needsOwnNodes(t)
 	s := newSession(t, "--quotas", "off", "--shard-limit", "2")
 	s.create("one", 1)
 	missing := aws.String("missing")
@@ -230,6 +248,7 @@ func TestErrors(t *testing.T) {
 
 // TestThrottling reads faster than a shard allows.
 func TestThrottling(t *testing.T) {
+	needsOwnNodes(t)
 	s := newSession(t)
 	s.create("one", 1)
 	at := must(s.GetShardIterator(s.ctx, &kinesis.GetShardIteratorInput{

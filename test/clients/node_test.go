@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,9 +21,25 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
+// external reports whether the tests use a cluster that is already running. See run.sh.
+func external() bool { return os.Getenv("RUNNEL_EXTERNAL") != "" }
+
+// needsOwnNodes skips a test that depends on its nodes' flags if the cluster is external.
+func needsOwnNodes(t *testing.T) {
+	t.Helper()
+	if external() {
+		t.Skip("needs nodes of its own")
+	}
+}
+
 // startNode runs a node for one test, or as many as RUNNEL_NODES says, and returns where the first serves the AWS API.
+// With an external cluster, it returns that cluster's first URL and ignores the flags.
 func startNode(t *testing.T, flags ...string) (endpoint string) {
 	t.Helper()
+	if external() {
+		endpoint, _, _ = strings.Cut(os.Getenv("RUNNEL_ENDPOINTS"), ",")
+		return endpoint
+	}
 	binary := os.Getenv("RUNNEL")
 	if binary == "" {
 		t.Fatal("RUNNEL must name the runnel binary: test/clients/run.sh does it")
@@ -35,10 +52,14 @@ func startNode(t *testing.T, flags ...string) (endpoint string) {
 
 // newClient returns a client that tries once, so that each error is seen.
 func newClient(endpoint string) *kinesis.Client {
+	id, secret := "AKIAEXAMPLE", "any"
+	if external() {
+		id, secret = os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY")
+	}
 	return kinesis.New(kinesis.Options{
 		Region:       "us-east-1",
 		BaseEndpoint: aws.String(endpoint),
-		Credentials:  credentials.NewStaticCredentialsProvider("AKIAEXAMPLE", "any", ""),
+		Credentials:  credentials.NewStaticCredentialsProvider(id, secret, ""),
 		Retryer:      aws.NopRetryer{},
 	}, func(o *kinesis.Options) { o.HTTPClient = testenv.SDKClient{Client: o.HTTPClient} })
 }

@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import json
 import os
 import queue
 import random
@@ -19,6 +20,12 @@ import boto3
 from botocore.config import Config
 
 NODES = (1, 2, 3)
+# Whether the tests use a secured cluster that is already running. run.sh lists the variables that describe it.
+EXTERNAL = bool(os.environ.get("RUNNEL_EXTERNAL"))
+# The access key of clients that name no other.
+DEFAULT_KEY = {"id": "AKIAEXAMPLE", "secret": "any"}
+if EXTERNAL:
+    DEFAULT_KEY = {"id": os.environ["AWS_ACCESS_KEY_ID"], "secret": os.environ["AWS_SECRET_ACCESS_KEY"]}
 # The node that last served the AWS API on each port.
 NODE_ON_PORT = weakref.WeakValueDictionary()
 
@@ -42,6 +49,7 @@ class Node:
         return ["--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--admin", "127.0.0.1:0"]
 
     def launch(self):
+        assert not EXTERNAL, "a test that starts nodes needs the marker own_nodes"
         self.process = subprocess.Popen(
             [os.environ["RUNNEL"], self.command, "--data-dir", os.path.join(self.directory, "data"), *self.addresses(), *self.flags],
             stdout=subprocess.PIPE, stderr=self.log, text=True)
@@ -87,6 +95,10 @@ class Node:
     def grpc(self):
         return self.grpcs[0]
 
+    def key_of(self, account):
+        """Returns an access key of an account, for nodes that verify no signatures."""
+        return {"id": account, "secret": "any"}
+
     def kill(self):
         self.process.send_signal(signal.SIGKILL)
         self.process.wait()
@@ -111,6 +123,19 @@ class Node:
             turns = itertools.cycle(self.endpoints)
             client.meta.events.register(f"before-sign.{service}", lambda request, **_: redirect(request, next(turns)))
         return client
+
+
+class External(Node):
+    """The running cluster. Its logs, files and processes are out of reach; directory is only for the test's own files."""
+
+    def __init__(self, directory):
+        self.directory = directory
+        self.endpoints = os.environ["RUNNEL_ENDPOINTS"].split(",")
+        self.grpcs = os.environ["RUNNEL_ENDPOINT"].split(",")
+
+    def key_of(self, account):
+        command = [os.environ["RUNNEL"], "key", "create", "--for-account", account, "--output", "json"]
+        return json.loads(subprocess.check_output(command))
 
 
 def host(number):
@@ -139,7 +164,7 @@ class Member(Node):
 def connect(endpoint, service="kinesis", **config):
     return boto3.session.Session().client(
         service, endpoint_url=endpoint, region_name="us-east-1",
-        aws_access_key_id="AKIAEXAMPLE", aws_secret_access_key="any", config=Config(**config))
+        aws_access_key_id=DEFAULT_KEY["id"], aws_secret_access_key=DEFAULT_KEY["secret"], config=Config(**config))
 
 
 def free_ports(*names, hosts=("127.0.0.1",)):
@@ -171,6 +196,17 @@ def running(*flags):
         finally:
             node.stop()
             node.log.close()
+
+
+@contextlib.contextmanager
+def shared(*flags):
+    """Yields the external cluster if there is one, and otherwise nodes with these flags."""
+    if EXTERNAL:
+        with tempfile.TemporaryDirectory(prefix="runnel-clients-") as directory:
+            yield External(directory)
+    else:
+        with running(*flags) as node:
+            yield node
 
 
 @contextlib.contextmanager

@@ -7,13 +7,20 @@
 # The exception is "python", which is part of CI: it runs on three nodes, and also on one if RUNNEL_FULL is set.
 # Needs Linux, Go and micromamba; install.sh fetches the rest. The clients then run without a network.
 # The manual's example for S3 is skipped unless SeaweedFS's `weed` is on the PATH, as in the long suite. Queries need `duckdb` there.
+#
+# With RUNNEL_EXTERNAL=1, the suites python, go, js and java use a secured cluster that is already running, as in test/production.
+# They leave resources there. The caller runs install.sh, confines the network, and sets:
+#   RUNNEL_ENDPOINTS, RUNNEL_ENDPOINT            the URLs of the AWS API and the gRPC addresses, separated by commas
+#   AWS_CA_BUNDLE, RUNNEL_TLS_CA                 the cluster's CA
+#   AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY     a key of the account 000000000000 that may do everything
+#   RUNNEL_TLS_CERT, RUNNEL_TLS_KEY              an operator's certificate
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=test/clients
 
 default=(terraform kcl3 python queues events athena go js java go-consumers async-kinesis iceberg groups flink)
 slow=(kcl1 kcl2 kcl-python kcl-failover retries)
-suites=("${@:2}") library_nodes=(1 3)
+suites=("${@:2}") library_nodes=(1 3) external=${RUNNEL_EXTERNAL:-}
 case "${suites[*]}" in
 "") suites=("${default[@]}") library_nodes=(3) ;;
 all) suites=("${default[@]}" "${slow[@]}") ;;
@@ -21,6 +28,10 @@ esac
 for suite in "${suites[@]}"; do
 	if [[ " ${default[*]} ${slow[*]} " != *" $suite "* ]]; then
 		echo "clients: unknown suite $suite; use all, or any of: ${default[*]} ${slow[*]}" >&2
+		exit 2
+	fi
+	if [[ -n $external && ! $suite =~ ^(python|go|js|java)$ ]]; then
+		echo "clients: the suite $suite cannot use an external cluster; use any of: python go js java" >&2
 		exit 2
 	fi
 done
@@ -31,14 +42,18 @@ RUNNEL=$(realpath "$runnel")
 export RUNNEL PYTHONDONTWRITEBYTECODE=1
 
 # Nothing of the machine's own AWS set-up may reach the clients, or the network.
-unset AWS_PROFILE AWS_SESSION_TOKEN AWS_CA_BUNDLE "${!AWS_ENDPOINT_URL@}"
-export AWS_ACCESS_KEY_ID=AKIAEXAMPLE AWS_SECRET_ACCESS_KEY=any AWS_DEFAULT_REGION=us-east-1 AWS_REGION=us-east-1
+unset AWS_PROFILE AWS_SESSION_TOKEN "${!AWS_ENDPOINT_URL@}"
+if [ -z "$external" ]; then
+	unset AWS_CA_BUNDLE
+	export AWS_ACCESS_KEY_ID=AKIAEXAMPLE AWS_SECRET_ACCESS_KEY=any
+fi
+export AWS_DEFAULT_REGION=us-east-1 AWS_REGION=us-east-1
 export AWS_CONFIG_FILE=/dev/null AWS_SHARED_CREDENTIALS_FILE=/dev/null AWS_EC2_METADATA_DISABLED=true
 export NO_PROXY=127.0.0.1,.test no_proxy=127.0.0.1,.test
 
 # Maven ends before the JVM's optimizing compiler and concurrent collector pay off.
 export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}"
-if [ -z "${RUNNEL_CLIENTS_INSTALLED:-}" ]; then
+if [ -z "${RUNNEL_CLIENTS_INSTALLED:-}$external" ]; then
 	"$here/install.sh" "${suites[@]}"
 	RUNNEL_CLIENTS_INSTALLED=1 exec .ci/isolated "$here/run.sh" "$@"
 fi
@@ -77,7 +92,24 @@ kcl() {
 	for nodes in "${library_nodes[@]}"; do step "$1, nodes: $nodes" pytest "$here/kcl/test_libraries.py::test_split[$2]" --nodes "$nodes"; done
 }
 
+run_external_suite() {
+	case $1 in
+	python) step "boto3 and the AWS CLI" pytest "$here" --ignore="$here"/{athena,events,kcl,queues,retries} ;;
+	go) step aws-sdk-go-v2 env SSL_CERT_FILE="$AWS_CA_BUNDLE" go test -tags grpcnotrace,clients -count=1 "./$here/..." ;;
+	js) step "aws-sdk-js v3" env NODE_EXTRA_CA_CERTS="$AWS_CA_BUNDLE" node --test "$here/js/" ;;
+	java)
+		keytool -importcert -noprompt -file "$AWS_CA_BUNDLE" -keystore "$logs/trust.p12" -storepass public
+		step "AWS SDK for Java v2" env JAVA_TOOL_OPTIONS="-Djavax.net.ssl.trustStore=$logs/trust.p12 -Djavax.net.ssl.trustStorePassword=public" \
+			mvn -q -B --offline test -f "$here/java/pom.xml" -DexcludedGroups=any-key,plain-http
+		;;
+	esac
+}
+
 run_suite() {
+	if [ -n "$external" ]; then
+		run_external_suite "$1"
+		return
+	fi
 	local nodes catalog long=() maven=(mvn -q -B --offline test -f)
 	case $1 in
 	python)

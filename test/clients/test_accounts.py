@@ -6,8 +6,9 @@ from conftest import ACCOUNT, active
 
 
 def client(node, account, region):
+    key = node.key_of(account)
     return boto3.session.Session().client(
-        "kinesis", endpoint_url=node.endpoint, region_name=region, aws_access_key_id=account, aws_secret_access_key="any")
+        "kinesis", endpoint_url=node.endpoint, region_name=region, aws_access_key_id=key["id"], aws_secret_access_key=key["secret"])
 
 
 def test_one_name_in_three_places(node):
@@ -23,7 +24,7 @@ def test_one_name_in_three_places(node):
         assert summary["OpenShardCount"] == number
         assert summary["StreamARN"] == f"arn:aws:kinesis:{region}:{account}:stream/same"
         kinesis.put_record(StreamName="same", Data=b"x", PartitionKey="a")
-    assert "same" not in client(node, "test", "us-east-1").list_streams()["StreamNames"]
+    assert "same" not in node.client().list_streams()["StreamNames"]
     assert ACCOUNT not in [account for account, _ in places]
     for account, region in places:
         client(node, account, region).delete_stream(StreamName="same")

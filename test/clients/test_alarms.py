@@ -95,6 +95,7 @@ def printing_function(functions):
     return functions.create_function(FunctionName="f", Runtime="python3.12", Handler="f.handler", Role=ROLE, Code={"ZipFile": code.getvalue()})["FunctionArn"]
 
 
+@pytest.mark.own_nodes
 def test_function_metrics_and_unkept_cases():
     with running("--function-uploads") as node:
         c, functions, kinesis, kms = (client(node, api, region=REGION) for api in ("cloudwatch", "lambda", "kinesis", "kms"))
@@ -137,6 +138,7 @@ def outcomes(c):
     return [json.loads(item["HistoryData"]).get("error", "sent") for item in c.describe_alarm_history(HistoryItemType="Action")["AlarmHistoryItems"]]
 
 
+@pytest.mark.own_nodes
 def test_actions_and_restore(tmp_path, sns):
     endpoint, messages = sns
     admin = f"127.0.0.1:{free_ports('admin')['admin']}"

@@ -28,6 +28,8 @@ from nodes import running
 from test_cloudwatch import RANGE, WHOLE, metric
 from test_firehose import objects
 
+pytestmark = pytest.mark.own_nodes
+
 DOCS = pathlib.Path(__file__).parents[2] / "docs"
 INVALID = "InvalidArgumentException"
 LOG = {"LogStreamARN": "arn:aws:logs:us-east-1:000000000000:log-group:g:log-stream:s", "RoleARN": ROLE}

@@ -4,6 +4,7 @@ import itertools
 import shutil
 import subprocess
 
+import pytest
 from analytics import (
     JOIN,
     TOTALS,
@@ -33,6 +34,7 @@ def check_totals(user, orders, results):
     assert user.rows(results, len(items)) == list(zip(items, itertools.accumulate(counts)))
 
 
+@pytest.mark.own_nodes
 def test_three_nodes_and_a_restore(tmp_path):
     functions, realm = Functions(tmp_path), {"region": "eu-west-1", "account": "222222222222"}
     flags = "--quotas", "off", "--delivery-to", str(tmp_path / "objects"), *functions.flags

@@ -19,6 +19,8 @@ from analytics import (
 from conftest import ACCOUNT, new_name, refused, until
 from nodes import running
 
+pytestmark = pytest.mark.own_nodes
+
 DENIED = "AccessDeniedException"
 
 

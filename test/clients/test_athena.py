@@ -5,7 +5,7 @@ import uuid
 
 import pytest
 from conftest import ACCOUNT, refused, until
-from nodes import running
+from nodes import shared
 from queries import ENDLESS, INVALID, TOTAL_ROWS, TOTALS, Analyst, needs_duckdb
 
 pytestmark = needs_duckdb
@@ -13,7 +13,7 @@ pytestmark = needs_duckdb
 
 @pytest.fixture(scope="module")
 def user():
-    with running("--query-concurrency", "1", "--query-result-size", "8MiB") as node:
+    with shared("--query-concurrency", "1", "--query-result-size", "8MiB") as node:
         yield Analyst(node).shop()
 
 

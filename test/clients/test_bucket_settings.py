@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 from conftest import ACCOUNT, new_name, read, refused, until
-from nodes import running
+from nodes import shared
 from queries import needs_duckdb
 from test_buckets import client, content, keys, new_key, runnel
 
@@ -67,7 +67,7 @@ class World:
 
 @pytest.fixture(scope="module")
 def w():
-    with running("--auth", "strict") as node:
+    with shared("--auth", "strict") as node:
         yield World(node)
 
 

@@ -18,7 +18,7 @@ import pytest
 from botocore.config import Config
 from botocore.exceptions import ClientError
 from conftest import ACCOUNT, new_name, refused, until
-from nodes import running
+from nodes import running, shared
 
 MIB = 1 << 20
 LARGE = random.Random(1).randbytes(9 * MIB)  # above the clients' threshold for multipart
@@ -86,7 +86,7 @@ def deliver(firehose, bucket):
 @pytest.fixture(scope="module")
 def strict(tmp_path_factory):
     audit = tmp_path_factory.mktemp("audit") / "log"
-    with running("--auth", "strict", "--audit-log", str(audit), "--quotas", "off") as node:
+    with shared("--auth", "strict", "--audit-log", str(audit), "--quotas", "off") as node:
         node.audit, node.admin = audit, new_key(node, "--session", "--expires", "1h")
         yield node
 
@@ -279,6 +279,7 @@ def test_aws_cli(strict, tmp_path):
     assert (target / "in" / "sub" / "a b.txt").read_text() == "small"
 
 
+@pytest.mark.own_nodes
 def test_tls(tmp_path):
     cert, private = str(tmp_path / "cert"), str(tmp_path / "key")
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=127.0.0.1",
@@ -294,6 +295,7 @@ def test_tls(tmp_path):
         assert content(s3, "tls", "parts") == LARGE
 
 
+@pytest.mark.own_nodes
 def test_interrupted_uploads():
     with running() as node:
         s3, at = client(node.endpoint), {"Bucket": "crash", "Key": "k"}
@@ -317,6 +319,7 @@ def test_interrupted_uploads():
         assert content(s3, "crash", "k") == b"part"
 
 
+@pytest.mark.own_nodes
 def test_three_nodes():
     with running("--nodes", "3") as cluster:
         nodes = [client(endpoint, attempts=10) for endpoint in cluster.endpoints]
@@ -339,6 +342,7 @@ def test_three_nodes():
         assert [content(s3, "shared", "counter") for s3 in nodes] == [b"30"] * 3
 
 
+@pytest.mark.own_nodes
 def test_definitions_survive_a_backup(strict, tmp_path):
     key, tags = new_key(strict, "--for-account", "222222222222"), [{"Key": "team", "Value": "a"}]
     client(strict.endpoint, key, region="us-west-2").create_bucket(Bucket="kept", CreateBucketConfiguration={"LocationConstraint": "us-west-2", "Tags": tags})
@@ -352,12 +356,14 @@ def test_definitions_survive_a_backup(strict, tmp_path):
         assert keys(s3, "kept") == ["k"]
 
 
+@pytest.mark.own_nodes
 def test_the_data_directory_is_no_bucket(tmp_path):
     with running("--data-dir", tmp_path / "data", "--delivery-to", tmp_path) as node, refused("NotImplemented") as caught:
         keys(client(node.endpoint), "data")
     assert "--data-dir" in str(caught.value)
 
 
+@pytest.mark.own_nodes
 def test_remote_buckets():
     with running() as store, running("--delivery-to", f"s3://?region=us-east-1&endpoint={store.endpoint}") as node:
         with refused("NotImplemented") as caught:

@@ -15,6 +15,7 @@ from botocore import xform_name
 from botocore.loaders import Loader
 
 from conftest import ACCOUNT, active, new_name, until
+from nodes import DEFAULT_KEY
 
 PROGRAM = os.path.join(os.path.dirname(__file__), "cli.py")
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/any"
@@ -51,7 +52,7 @@ class CLI:
 
 def started(**environment):
     return subprocess.Popen([os.environ["RUNNEL_AWS_PYTHON"], PROGRAM], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-                            env={**os.environ, "AWS_ACCESS_KEY_ID": "AKIAEXAMPLE", "AWS_SECRET_ACCESS_KEY": "any", **environment})
+                            env={**os.environ, "AWS_ACCESS_KEY_ID": DEFAULT_KEY["id"], "AWS_SECRET_ACCESS_KEY": DEFAULT_KEY["secret"], **environment})
 
 
 @pytest.fixture

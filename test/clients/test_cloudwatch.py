@@ -13,7 +13,7 @@ import botocore.model
 import pytest
 from botocore.config import Config
 from conftest import ACCOUNT, iterator, new_name, refused, until
-from nodes import Node, free_ports, redirect, running
+from nodes import DEFAULT_KEY, Node, free_ports, redirect, running
 from test_cli import CLI, started
 
 MINUTE = datetime.timedelta(minutes=1)
@@ -25,7 +25,7 @@ MEDIA = {"smithy-rpc-v2-cbor": "application/cbor", "json": "application/x-amz-js
 SESSION = boto3.session.Session()
 
 
-def client(node, service="cloudwatch", protocol=None, region="us-east-1", key="AKIAEXAMPLE", secret="any"):
+def client(node, service="cloudwatch", protocol=None, region="us-east-1", key=DEFAULT_KEY["id"], secret=DEFAULT_KEY["secret"]):
     """A client that calls the nodes in turn, and retries nothing."""
     with pytest.MonkeyPatch.context() as patch:
         if protocol:
@@ -222,6 +222,7 @@ def runnel(*arguments):
     return subprocess.run([os.environ["RUNNEL"], *map(str, arguments)], check=True, capture_output=True, text=True).stdout
 
 
+@pytest.mark.own_nodes
 def test_policies_and_audit_log(tmp_path):
     policy, audit = tmp_path / "policy", tmp_path / "audit"
     policy.write_text(json.dumps({"Statement": [{"Effect": "Allow", "Action": "cloudwatch:PutMetricData", "Resource": "*"}]}))
@@ -238,6 +239,7 @@ def test_policies_and_audit_log(tmp_path):
     assert calls.count(("cloudwatch:PutMetricData", "ok")) == calls.count(("cloudwatch:ListMetrics", "AccessDenied")) == 3
 
 
+@pytest.mark.own_nodes
 def test_crash_and_restore(tmp_path):
     admin = f"127.0.0.1:{free_ports('admin')['admin']}"
 

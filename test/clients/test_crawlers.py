@@ -6,7 +6,7 @@ import json
 import pytest
 from analytics import User, check_response, runnel
 from conftest import already_applied, refused, until
-from nodes import Node, running
+from nodes import Node, running, shared
 from test_analytics_cluster import back_up
 from test_analytics_strict import new_user
 
@@ -65,7 +65,7 @@ def deprecated(item):
 
 @pytest.fixture(scope="module")
 def server():
-    with running("--auth", "strict") as node:
+    with shared("--auth", "strict") as node:
         yield node
 
 
@@ -177,6 +177,7 @@ def test_a_crawl_has_the_current_rights_of_the_last_editor(server, user):
     assert [len(glue.search_tables(SearchText=f'"{lake.name}"')["TableList"]) for glue in (lake.glue, limited)] == [1, 0]
 
 
+@pytest.mark.own_nodes
 def test_three_nodes_and_a_restore(tmp_path):
     flags = "--delivery-to", str(tmp_path / "objects")
     with running("--nodes", "3", *flags) as cluster:
@@ -197,6 +198,7 @@ def test_three_nodes_and_a_restore(tmp_path):
         node.log.close()
 
 
+@pytest.mark.own_nodes
 def test_remote_buckets():
     with running() as store, running("--delivery-to", f"s3://?region=us-east-1&endpoint={store.endpoint}") as node:
         lake = Lake(User(store), {"k=a%2Fb/a": '{"a":1}' * 100_000 + '{"b":true}'})

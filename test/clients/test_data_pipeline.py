@@ -17,6 +17,8 @@ from nodes import Node, redirect, running
 from pipelines import Pipeline, on_demand, read, ref, wire
 from test_cli import CLI, started
 
+pytestmark = pytest.mark.own_nodes
+
 REGION = "eu-west-1"
 EXAMPLE = pathlib.Path(__file__).parents[2] / "examples/nightly-lake/data-pipeline.json"
 DATABASES = {"Rds": {"type": "RdsDatabase", "rdsInstanceId": "default"}, "Redshift": {"type": "RedshiftDatabase", "clusterId": "any"}}

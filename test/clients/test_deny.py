@@ -440,6 +440,7 @@ def caller_with(node: Node, region: str, statements: str) -> Caller:
     return Caller(node, region, *json.loads(statements))
 
 
+@pytest.mark.own_nodes
 @pytest.mark.parametrize("row", ROWS, ids=[row.name for row in ROWS])
 def test_deny_holds(owner: Caller, row: Row) -> None:
     with pytest.raises((ClientError, Refused), match=EXPLICIT):

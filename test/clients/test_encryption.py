@@ -45,6 +45,7 @@ def found_in(directory, marks):
     return {name for name, mark in marks.items() if any(mark.encode() in data for data in files)}
 
 
+@pytest.mark.own_nodes
 def test_three_nodes_a_backup_and_a_restore(tmp_path, monkeypatch):
     monkeypatch.setenv("GOMEMLIMIT", "512MiB")
     marks = {name: secrets.token_hex(16) for name in ("plain", "record", "id", "owner", "note")}

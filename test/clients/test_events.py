@@ -7,7 +7,7 @@ import zipfile
 import pytest
 from analytics import User
 from conftest import new_name, refused, until
-from nodes import running
+from nodes import shared
 from test_analytics_strict import new_user
 
 INVALID, MISSING = "InvalidParameterValueException", "ResourceNotFoundException"
@@ -23,7 +23,7 @@ def handler(event, context):
 
 @pytest.fixture(scope="module")
 def server():
-    with running(*FLAGS) as node:
+    with shared(*FLAGS) as node:
         yield node
 
 

@@ -4,9 +4,12 @@ import json
 import re
 import shlex
 
+import pytest
 from conftest import until
 from example_runs import started
 from video import frames
+
+pytestmark = pytest.mark.own_nodes
 
 
 def test_shop_metrics():

@@ -13,6 +13,8 @@ from test_buckets import client, keys, runnel
 from test_lambda_releases import returning
 from test_roles import statement
 
+pytestmark = pytest.mark.own_nodes
+
 DENIED = "AccessDeniedException"
 ABSENT = f"arn:aws:iam::{ACCOUNT}:role/any"
 AT_ONCE = {"BufferingHints": {"IntervalInSeconds": 0, "SizeInMBs": 1}}

@@ -158,6 +158,7 @@ def test_refused(firehose, delivery):
         create(ExtendedS3DestinationConfiguration=bucket("any"), **from_stream("missing"))
 
 
+@pytest.mark.own_nodes
 def test_kill():
     """Everything that was taken arrives once, however often the node is killed."""
     with running("--quotas", "off") as node:

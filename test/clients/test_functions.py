@@ -3,6 +3,7 @@
 import pathlib
 import sys
 
+import pytest
 from conftest import until
 from nodes import running
 from test_firehose import bucket, objects, running_stream
@@ -11,6 +12,7 @@ FUNCTION = "arn:aws:lambda:us-east-1:000000000000:function:capitals"
 HANDLER = pathlib.Path(__file__).parents[2] / "delivery/function/testdata/app.py"
 
 
+@pytest.mark.own_nodes
 def test_python_handler(tmp_path):
     function = tmp_path / "capitals"
     function.mkdir()

@@ -2,7 +2,7 @@
 
 import pytest
 from conftest import ACCOUNT, new_name, refused, until
-from nodes import running
+from nodes import shared
 from test_bucket_settings import World
 from test_buckets import keys
 from test_execution_roles import user
@@ -11,7 +11,7 @@ from test_roles import statement
 
 @pytest.fixture(scope="module")
 def w():
-    with running("--auth", "strict", "--quotas", "off") as node:
+    with shared("--auth", "strict", "--quotas", "off") as node:
         world = World(node)
         world.glue.create_database(DatabaseInput={"Name": "ice"})
         yield world

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from conftest import until
-from nodes import running
+from nodes import shared
 from test_bucket_settings import REGION, World
 from test_buckets import new_key
 from test_cli import CLI, started
@@ -16,7 +16,7 @@ from test_cli import CLI, started
 
 @pytest.fixture(scope="module")
 def w():
-    with running("--auth", "strict", "--function-uploads", "--nodes", "3") as node:
+    with shared("--auth", "strict", "--function-uploads", "--nodes", "3") as node:
         yield World(node)
 
 

@@ -5,7 +5,7 @@ import time
 
 import pytest
 from conftest import ACCOUNT, new_name, refused, until
-from nodes import running
+from nodes import shared
 from test_bucket_settings import REGION, World
 from test_buckets import client
 from test_execution_roles import user
@@ -63,7 +63,7 @@ class Job:
 
 @pytest.fixture(scope="module")
 def w():
-    with running("--auth", "strict", "--nodes", "3", "--quotas", "off", "--function-uploads") as node:
+    with shared("--auth", "strict", "--nodes", "3", "--quotas", "off", "--function-uploads") as node:
         yield World(node)
 
 

@@ -32,6 +32,8 @@ from test_analytics_strict import DENIED, denied_for, new_user
 from test_cli import CLI, started
 from test_firehose import bucket, objects, running_stream
 
+pytestmark = pytest.mark.own_nodes
+
 INVALID, MISSING, CONFLICT = "InvalidParameterValueException", "ResourceNotFoundException", "ResourceConflictException"
 REALM = {"account": "111122223333", "region": "eu-west-1"}
 HANDLER = """

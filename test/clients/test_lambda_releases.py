@@ -10,7 +10,7 @@ import pytest
 from analytics import COPY, User, check_shape, output, processor, runnel, source
 from botocore.exceptions import ClientError
 from conftest import new_name, refused, until
-from nodes import Node, running
+from nodes import Node, running, shared
 from test_analytics_cluster import back_up
 from test_analytics_strict import DENIED, new_user
 from test_firehose import objects, running_stream
@@ -44,7 +44,7 @@ def outcome(attempt):
 
 @pytest.fixture(scope="module")
 def server():
-    with running("--nodes", "3", *FLAGS) as node:
+    with shared("--nodes", "3", *FLAGS) as node:
         yield node
 
 
@@ -126,6 +126,7 @@ def test_delivery_and_sql_call_an_alias(server, owner, api):
     until(lambda: b'"n": 4' in b"".join(objects(server, lake).values()))
 
 
+@pytest.mark.own_nodes
 def test_layers_outlast_deletion_and_restore(server, owner, api, tmp_path):
     def publish(layer, value):
         code = zipped(f"def handler(event, context):\n    return {value}", "python/shared.py")
@@ -220,6 +221,7 @@ def test_a_zip_file_longer_than_a_request_body(server, owner, api):
         create(User(server, key=owner.key | {"secret": "wrong"}, **REALM).client("lambda"), Code={"ZipFile": code})
 
 
+@pytest.mark.own_nodes
 def test_a_function_acts_as_its_role_on_a_node_with_tls(tmp_path, monkeypatch):
     def policy(**statement):
         return json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", **statement}]})

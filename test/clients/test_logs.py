@@ -9,7 +9,7 @@ import zipfile
 import pytest
 from analytics import COPY, User, check_response, output, runnel, source
 from conftest import new_name, read, refused, until
-from nodes import Node, running
+from nodes import Node, running, shared
 from test_analytics_strict import new_user
 
 INVALID = "InvalidParameterException"
@@ -25,7 +25,7 @@ def handler(event, context):
 
 @pytest.fixture(scope="module")
 def user():
-    with running("--auth", "strict", "--quotas", "off", "--function-uploads", "--function-accounts", "111122223333") as node:
+    with shared("--auth", "strict", "--quotas", "off", "--function-uploads", "--function-accounts", "111122223333") as node:
         yield new_user(node, "sts:*", account="111122223333", region="eu-west-1")
 
 
@@ -188,6 +188,7 @@ def test_loop_through_sql_and_a_processor(user):
     Group(user, "/aws/lambda/" + name).cannot_subscribe(stream, f"deliverystream/{sink} -> function:{name}")
 
 
+@pytest.mark.own_nodes
 def test_restore_pauses_filters(tmp_path):
     with running() as node:
         g, (stream, arn) = Group(User(node)), new_stream(User(node))

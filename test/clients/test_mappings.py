@@ -10,7 +10,7 @@ import zipfile
 import pytest
 from analytics import runnel
 from conftest import new_name, refused, until
-from nodes import Node, running
+from nodes import Node, shared
 from test_analytics_strict import denied_for, new_user
 
 INVALID, MISSING = "InvalidParameterValueException", "ResourceNotFoundException"
@@ -28,7 +28,7 @@ def handler(event, context):
 
 @pytest.fixture(scope="module")
 def server():
-    with running(*FLAGS) as node:
+    with shared(*FLAGS) as node:
         yield node
 
 
@@ -201,6 +201,7 @@ def test_rights(server, p):
     until(lambda: sequence in p.seen())
 
 
+@pytest.mark.own_nodes
 def test_restored_mapping_is_disabled_and_keeps_its_checkpoint(server, p, tmp_path):
     p.put(b"processed")
     mapping = p.connect()

@@ -124,6 +124,7 @@ def test_keys_and_aliases(node):
         kms.create_key(KeySpec="RSA_2048")
 
 
+@pytest.mark.own_nodes
 def test_data_outlives_the_name_of_its_key(tmp_path, monkeypatch):
     monkeypatch.setenv("GOMEMLIMIT", "512MiB")
     marks = {name: secrets.token_hex(16) for name in ("description", "secure", "string", "record", "item")}

@@ -8,6 +8,8 @@ from botocore.exceptions import ClientError
 from conftest import ACCOUNT, active, iterator, read, refused, unless_over, until
 from nodes import running
 
+pytestmark = pytest.mark.own_nodes
+
 SHARD = "shardId-000000000000"
 
 

@@ -12,6 +12,7 @@ def node():
         yield n
 
 
+@pytest.mark.own_nodes
 def test_kill(node):
     client = node.client()
     client.create_stream(StreamName="kept", ShardCount=2)

@@ -122,6 +122,7 @@ def test_a_session_carries_its_account_outside_strict_mode(node):
         assume(node, anyone, role["Arn"].replace("/app", ""))
 
 
+@pytest.mark.own_nodes
 def test_strict_mode_and_restore(tmp_path):
     with running("--auth", "strict") as node:
         def key(*flags):

@@ -79,6 +79,7 @@ class Caller(threading.Thread):
             self.ended.wait(0.01)
 
 
+@pytest.mark.own_nodes
 def test_rolling_restart(members, endpoints):
     plain = [connect(e) for e in endpoints]
     plain[0].create_stream(StreamName=STREAM, ShardCount=6)

@@ -17,6 +17,7 @@ Resources:
 """
 
 
+@pytest.mark.own_nodes
 def test_init_packs_only_code(tmp_path):
     (app := tmp_path / "app").mkdir()
     (app / "main").touch(0o755)
@@ -53,6 +54,7 @@ def test_check_explains(tmp_path, text, code, message):
     assert checked.returncode == code and message in checked.stdout + checked.stderr
 
 
+@pytest.mark.own_nodes
 def test_init_does_not_replace_another_project(tmp_path):
     def start(folder, stream):
         (tmp_path / folder).mkdir(exist_ok=True)
@@ -68,6 +70,7 @@ def test_init_does_not_replace_another_project(tmp_path):
     start("moved", "Refunds")
 
 
+@pytest.mark.own_nodes
 def test_init_uploads_the_script_of_a_job(tmp_path):
     (tmp_path / "a.py").write_text("print('from a stack')")
     (file := tmp_path / "t.yaml").write_text(

@@ -5,6 +5,7 @@ import os
 import subprocess
 import time
 
+import pytest
 from analytics import User, runnel
 from conftest import until
 from nodes import Node, running
@@ -53,6 +54,7 @@ def await_output(user, text):
     until(lambda: logs.describe_log_groups()["logGroups"] and text in str(logs.filter_log_events(logGroupName="/aws/lambda/consumer")))
 
 
+@pytest.mark.own_nodes
 def test_init_is_repeatable(tmp_path):
     for word, change in ("first", "created"), ("first", "unchanged"), ("second", "updated"):
         node = Node(tmp_path, *write_application(tmp_path, word))
@@ -134,6 +136,7 @@ def await_slow_stack(user):
     assert user.client("ssm").get_parameter(Name="token")["Parameter"]["Value"] == SECRET
 
 
+@pytest.mark.own_nodes
 def test_operation_survives_a_kill():
     with running() as node:
         begin_slow_stack(node, "1s")
@@ -141,6 +144,7 @@ def test_operation_survives_a_kill():
         await_slow_stack(User(node))
 
 
+@pytest.mark.own_nodes
 def test_restore_pauses_an_operation(tmp_path):
     with running() as node:
         begin_slow_stack(node, "1h")
@@ -171,6 +175,7 @@ def destroy(user):
     until(lambda: all(s["StackName"] != "app" for s in user.client("cloudformation").describe_stacks()["Stacks"]))
 
 
+@pytest.mark.own_nodes
 def test_deployment_returns_what_backups_omit(tmp_path):
     template = SAM + """  Out:
     Type: AWS::KinesisFirehose::DeliveryStream
@@ -195,6 +200,7 @@ def test_deployment_returns_what_backups_omit(tmp_path):
             copy.log.close()
 
 
+@pytest.mark.own_nodes
 def test_earlier_output_outlives_a_stack(tmp_path):
     with running(*write_application(tmp_path, "earlier")) as node:
         user = User(node)
@@ -229,6 +235,7 @@ SQL = """Resources:
 """
 
 
+@pytest.mark.own_nodes
 def test_update_of_a_running_sql_application():
     with running() as node:
         user = User(node)

@@ -17,6 +17,8 @@ from botocore.httpsession import URLLib3Session
 from conftest import active
 from nodes import running
 
+pytestmark = pytest.mark.own_nodes
+
 ORDERS = "arn:aws:kinesis:us-east-1:000000000000:stream/orders"
 
 

@@ -7,6 +7,7 @@ import boto3
 import pytest
 from boto3.dynamodb.conditions import Attr, Key
 from conftest import active, already_applied, new_name, read, refused, until
+from nodes import DEFAULT_KEY
 
 KEY = {"sensor": "a", "time": 1}
 
@@ -14,7 +15,7 @@ KEY = {"sensor": "a", "time": 1}
 @pytest.fixture(scope="module")
 def dynamodb(node):
     return boto3.session.Session().resource(
-        "dynamodb", endpoint_url=node.endpoints[-1], region_name="us-east-1", aws_access_key_id="AKIAEXAMPLE", aws_secret_access_key="any")
+        "dynamodb", endpoint_url=node.endpoints[-1], region_name="us-east-1", aws_access_key_id=DEFAULT_KEY["id"], aws_secret_access_key=DEFAULT_KEY["secret"])
 
 
 @pytest.fixture

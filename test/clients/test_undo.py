@@ -10,6 +10,8 @@ from nodes import Node, running
 from test_analytics_strict import new_user
 from test_mappings import FLAGS, Pipeline, colleague
 
+pytestmark = pytest.mark.own_nodes
+
 ACCOUNT, REGION = "111122223333", "eu-west-1"
 
 

@@ -188,6 +188,7 @@ def test_a_client_that_sends_before_it_reads_gets_the_error(node, recorded):
             video.Upload(node.endpoint, recorded[0], 0, headers={"x-amzn-producer-start-timestamp": start})
 
 
+@pytest.mark.own_nodes
 def test_policies_and_roles_over_tls_in_another_region(tmp_path):
     cert, private, audit, region = str(tmp_path / "cert"), str(tmp_path / "key"), tmp_path / "audit", "eu-west-1"
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=127.0.0.1",

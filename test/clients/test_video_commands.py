@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 from conftest import new_name, until
-from nodes import running
+from nodes import shared
 from test_bucket_settings import REGION, World
 from video import encode, ffmpeg, frames, split
 
@@ -16,7 +16,7 @@ START = "2026-11-26T08:00:00.000Z"
 
 @pytest.fixture(scope="module")
 def w():
-    with running("--auth", "strict", "--quotas", "off") as node:
+    with shared("--auth", "strict", "--quotas", "off") as node:
         yield World(node)
 
 

@@ -15,7 +15,7 @@ import boto3
 import pytest
 from analytics import runnel
 from conftest import new_name, refused, until
-from nodes import running
+from nodes import DEFAULT_KEY, running
 from video import encode, ffmpeg, persisted, put_media, split
 
 START = 1_700_000_000
@@ -80,7 +80,7 @@ def between(start=START, end=START + 3600, by="PRODUCER_TIMESTAMP"):
 class Camera:
     """A new video stream."""
 
-    def __init__(self, node, key=("AKIAEXAMPLE", "any"), region="us-east-1", retention=1):
+    def __init__(self, node, key=(DEFAULT_KEY["id"], DEFAULT_KEY["secret"]), region="us-east-1", retention=1):
         self.node, self.name, self.options = node, new_name("playback"), {"key": key, "region": region}
         self.control, self.archive = (
             boto3.client(service, region, endpoint_url=node.endpoint, aws_access_key_id=key[0], aws_secret_access_key=key[1])
@@ -247,6 +247,7 @@ def guarded(strict, tmp_path):
     return Camera(strict, (key["id"], key["secret"]), "eu-west-1").put(encode())
 
 
+@pytest.mark.own_nodes
 def test_all_nodes_continue_a_live_playlist(strict, guarded):
     url = guarded.url(ContainerFormat="MPEG_TS")
     urls = [url.replace(strict.endpoint, endpoint) for endpoint in strict.endpoints]
@@ -263,6 +264,7 @@ def test_all_nodes_continue_a_live_playlist(strict, guarded):
     assert decode(played)[0][1] == decode(encode())[0][1] + decode(one_fragment)[0][1] + decode(encode())[0][1]
 
 
+@pytest.mark.own_nodes
 def test_a_url_opens_only_its_own_media(strict, guarded, audit_log):
     narrow, wide = guarded.on_demand(between(end=START + 1)), guarded.on_demand()
     later = segments(playlist(wide))[-1]

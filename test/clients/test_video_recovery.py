@@ -11,6 +11,8 @@ from test_buckets import client, new_key
 from test_video_playback import START, between
 from video import encode, frames, persisted, put_media
 
+pytestmark = pytest.mark.own_nodes
+
 
 class Door:
     """The video stream "door" of a cluster."""

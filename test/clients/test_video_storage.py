@@ -3,6 +3,7 @@
 import json
 import secrets
 
+import pytest
 import video
 from analytics import User, runnel
 from conftest import ACCOUNT
@@ -12,6 +13,7 @@ from test_encryption import found_in
 REGION = "eu-west-1"
 
 
+@pytest.mark.own_nodes
 def test_a_kms_alias_and_a_cap_in_another_region(tmp_path):
     marks = {name: secrets.token_hex(16) for name in ("plain", "secret")}
     runnel("keyring", "create", "--keyring", tmp_path / "ring")

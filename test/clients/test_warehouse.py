@@ -13,6 +13,8 @@ from conftest import ACCOUNT, until
 from iceberg.server import postgres
 from nodes import Node, running
 
+pytestmark = pytest.mark.own_nodes
+
 REGION = "eu-west-1"
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/any"
 

@@ -5,7 +5,7 @@ import sys
 import pytest
 from analytics import User, check_response, runnel
 from conftest import already_applied, new_name, refused, until
-from nodes import running
+from nodes import shared
 from test_analytics_strict import denied_for, new_user
 from test_crawlers import OTHER
 from test_parameters import pages
@@ -100,7 +100,7 @@ def arn(kind, name):
 
 @pytest.fixture(scope="module")
 def owner():
-    with running("--auth", "strict", *FLAGS) as node:
+    with shared("--auth", "strict", *FLAGS) as node:
         yield new_user(node, denied="sts:*", **OTHER)
 
 

@@ -14,6 +14,7 @@ from typing import Any
 from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
+from nodes import DEFAULT_KEY
 
 FRAME_RATE = 10
 SEGMENT, CLUSTER, TAGS, TAG, SIMPLE_TAG, TAG_NAME, TAG_STRING = 0x18538067, 0x1F43B675, 0x1254C367, 0x7373, 0x67C8, 0x45A3, 0x4487
@@ -99,7 +100,7 @@ class Upload(contextlib.AbstractContextManager):
     With `start` in epoch seconds, timecodes are RELATIVE to it; otherwise they are ABSOLUTE.
     """
 
-    def __init__(self, endpoint: str, stream: str, start: float | None = None, *, key: tuple[str, ...] = ("AKIAEXAMPLE", "any"),
+    def __init__(self, endpoint: str, stream: str, start: float | None = None, *, key: tuple[str, ...] = (DEFAULT_KEY["id"], DEFAULT_KEY["secret"]),
                  region: str = "us-east-1", headers: dict[str, str] | None = None, ca: str | None = None):
         fields = {
             "x-amzn-stream-arn" if stream.startswith("arn:") else "x-amzn-stream-name": stream,

@@ -52,7 +52,12 @@ def strict(directory, cleanup):
     return [("--http", f"{name}:{ports['http']}", "--tls-ca", ca, "--key", key, "--region", REGION) for name in hosts]
 
 
-@pytest.fixture(scope="session", params=[dev, strict])
+def external(directory, cleanup):
+    """The running cluster of test/production, which passes the flags of `runnel env` for each node."""
+    return json.loads(os.environ["RUNNEL_DEPLOY_TARGETS"])
+
+
+@pytest.fixture(scope="session", params=[external] if "RUNNEL_DEPLOY_TARGETS" in os.environ else [dev, strict])
 def environments(request, tmp_path_factory):
     """Yields the variables of `runnel env` for each node in turn."""
     with contextlib.ExitStack() as cleanup:

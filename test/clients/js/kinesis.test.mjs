@@ -10,7 +10,7 @@ import {
 } from '@aws-sdk/client-kinesis';
 
 const clients = process.env.RUNNEL_ENDPOINTS.split(',').map((endpoint) => new KinesisClient({
-  endpoint, region: 'us-east-1', credentials: { accessKeyId: 'AKIAEXAMPLE', secretAccessKey: 'any' },
+  endpoint, region: 'us-east-1', credentials: { accessKeyId: process.env.AWS_ACCESS_KEY_ID, secretAccessKey: process.env.AWS_SECRET_ACCESS_KEY },
 }));
 let turn = 0;
 const next = () => clients[turn++ % clients.length];

@@ -50,6 +50,7 @@ class BucketsTest {
   }
 
   @ParameterizedTest
+  @Tag("plain-http")
   @CsvSource({"WHEN_SUPPORTED, STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER", "WHEN_REQUIRED, STREAMING-AWS4-HMAC-SHA256-PAYLOAD"})
   void signedChunks(RequestChecksumCalculation checksums, String bodyForm) {
     Nodes.Spread<S3Client> writers = nodes.clients(() -> S3Client.builder().requestChecksumCalculation(checksums));
