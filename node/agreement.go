@@ -88,6 +88,9 @@ func (n *Node) checkAgreement(ctx context.Context) (wait func()) {
 			n.fail(fmt.Errorf("%w: %w", ErrRefused, err))
 		}
 	}))
+	if n.cfg.RequireStrictAuth {
+		checks.Go(supervise.Func(ctx, func() { n.agreement.auth.Require(ctx) }))
+	}
 	return checks.Wait
 }
 

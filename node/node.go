@@ -61,6 +61,8 @@ type Config struct {
 	NoConsole bool
 	// NoLocalOperators makes callers on the node's machine need a certificate or key for operator calls.
 	NoLocalOperators bool
+	// RequireStrictAuth makes the node record, once after each start, that the cluster requires auth.Strict.
+	RequireStrictAuth bool
 	// LimitSubscriptions holds each anonymous subscription on GRPC to 2 MiB/s, also without Broker.Quotas.
 	// It does not apply to the node's own services.
 	LimitSubscriptions bool

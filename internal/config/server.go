@@ -30,6 +30,8 @@ type Server struct {
 	GroupsPerNode int // 0 follows the cores and the memory
 
 	AllowDifferent []string // flags in which the node may differ from the others
+
+	RequireStrictAuth bool
 }
 
 // Settings are the settings that fill d.
@@ -72,6 +74,7 @@ func (d *Server) Settings() *Settings {
 			return compared.CheckExempt(d.AllowDifferent)
 		},
 	})
+	s.AddSwitch("require-strict-auth", `after each start, record that every node needs --auth strict, as "runnel cluster strict-auth require" does`, &d.RequireStrictAuth)
 	s.Check(func() error { return distinct(append(d.listeners(), listener{"peer", d.Peer})) })
 	s.Check(d.sound)
 	return s
@@ -85,6 +88,9 @@ func (d *Server) sound() error {
 	var faults []error
 	if d.Replication%2 == 0 {
 		faults = append(faults, fmt.Errorf("--replication %d is even: it tolerates no more failures than one replica fewer; use 1, 3 or 5", d.Replication))
+	}
+	if d.RequireStrictAuth && d.Auth != "strict" {
+		faults = append(faults, errors.New("--require-strict-auth requires --auth strict"))
 	}
 	if given := d.PeerCA != ""; given != (d.PeerCert != "") || given != (d.PeerKey != "") {
 		faults = append(faults, errors.New("--peer-ca, --peer-cert and --peer-key must be set together"))

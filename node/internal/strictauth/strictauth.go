@@ -199,6 +199,27 @@ func (e *Enforcer) Set(ctx context.Context, required bool) error {
 	}
 }
 
+// Require records the requirement as soon as the cluster accepts it, or returns when ctx ends.
+func (e *Enforcer) Require(ctx context.Context) {
+	const warnAfter = 10 // failures; the first ones are normal while a cluster forms
+	for failures := 0; ; failures++ {
+		var err error
+		if e.cluster.Standalone() || e.cluster.Topology().Formed {
+			if err = e.Set(ctx, true); err == nil {
+				return
+			}
+		} else {
+			failures = 0
+		}
+		if failures == warnAfter {
+			e.cluster.Logger().Warn("cannot record that the cluster requires --auth strict; will retry", "error", err)
+		}
+		if !retry.Sleep(ctx, retry.Backoff(retryDelay, 30*time.Second, failures)) {
+			return
+		}
+	}
+}
+
 // JoinWithout runs join for a node without strict mode, and returns ErrRequired if that node must not serve.
 // The first check keeps it from becoming a member. The second one is decisive, because a requirement can
 // be recorded until the node is a member, and not afterwards.

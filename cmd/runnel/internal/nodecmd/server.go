@@ -71,7 +71,7 @@ func server(ctx context.Context, std process, cfg *config.Server) error {
 	groups := cmp.Or(cfg.GroupsPerNode, broker.DefaultGroupsPerNode())
 	nc := node.Config{
 		Logger: logger, Keys: keys, Heap: heap, Join: cfg.Join, Expect: cfg.Expect, SnapshotBytesPerSecond: cfg.SnapshotRate << 20,
-		AllowDifferent: cfg.AllowDifferent,
+		AllowDifferent: cfg.AllowDifferent, RequireStrictAuth: cfg.RequireStrictAuth,
 		Broker: broker.Config{
 			Zone: cfg.Zone, Replication: cfg.Replication, ReplaceAfter: cfg.ReplaceAfter, DataGroups: groups * cfg.Expect, GroupsPerNode: groups,
 			Advertised: broker.Addresses{Peer: cfg.AdvertisePeer, HTTP: cfg.AdvertiseHTTP, GRPC: cfg.AdvertiseGRPC, Admin: cfg.AdvertiseAdmin},
