@@ -129,6 +129,8 @@ func sharedFlags(root *cobra.Command) []flagSet {
 		{title: "Trigger flags", of: []string{"function deploy", "function trigger set"}},
 		{title: "Authority flag", of: []string{"cert ca", "cert show"}},
 		{title: "Certificate flags", of: []string{"cert client", "cert node"}},
+		{title: "Key flags", of: []string{"key create", "env create"}},
+		{title: "Folder flags", of: []string{"cluster init", "cluster bundle"}},
 		{title: "Keyring flag", of: []string{"keyring create", "keyring list"}},
 		{title: "Report flags", of: []string{"bench merge", "bench produce"}},
 		{title: "Size flags", of: []string{"bench records", "bench verify"}},

@@ -27,6 +27,7 @@ contents:
   - {src: deploy/package/runnel-backup.timer, dst: /lib/systemd/system/runnel-backup.timer, file_info: {mode: 0644}}
   - {src: deploy/package/runnel.conf, dst: /etc/runnel/runnel.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: deploy/package/backup.conf, dst: /etc/runnel/backup.conf, type: config|noreplace, file_info: {mode: 0600}} # may contain credentials
+  - {src: deploy/package/runnel.logrotate, dst: /etc/logrotate.d/runnel, type: config|noreplace, file_info: {mode: 0644}}
   - {src: "${STAGE}/docs/", dst: /usr/share/doc/runnel/, type: tree, expand: true}
   - {src: "${STAGE}/seaweedfs/", dst: /usr/share/runnel/seaweedfs/, type: tree, expand: true}
   - {src: LICENSE, dst: /usr/share/doc/runnel/copyright, file_info: {mode: 0644}}

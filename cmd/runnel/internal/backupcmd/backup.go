@@ -25,7 +25,7 @@ import (
 
 // New returns "runnel backup".
 func New(std cli.Stdio, version string) *cobra.Command {
-	r := remote.New(std, remote.Cluster, "table", "json")
+	r := remote.New(std, remote.Operations, "table", "json")
 	var rate int
 	var patience time.Duration
 	r.Settings.Add(config.Setting{

@@ -63,6 +63,9 @@ func newLoad(std cli.Stdio, l loadCommand) *cobra.Command {
 	b.files.add(b.settings)
 	cmd := &cobra.Command{Use: l.name, Short: l.short, Long: l.long, Example: l.example, Args: cobra.NoArgs}
 	cli.Bind(cmd, b.settings, func(ctx context.Context, _ []string) error {
+		if err := r.Prepare(ctx, cmd); err != nil {
+			return err
+		}
 		return b.do(ctx)
 	})
 	limits.allowRepeats(cmd)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -124,6 +125,9 @@ func (b *bench) awsConfig(addresses string) (overaws.Config, error) {
 	var urls []string
 	for url := range strings.SplitSeq(addresses, ",") {
 		if url = strings.TrimSpace(url); !strings.Contains(url, "://") {
+			if host, port, err := net.SplitHostPort(url); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
+				url = "127.0.0.1:" + port // a node's listen address, from a shared configuration
+			}
 			url = scheme + url
 		}
 		urls = append(urls, url)

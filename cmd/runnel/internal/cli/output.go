@@ -123,6 +123,9 @@ func Home(path string) string {
 	return path
 }
 
+// ShellQuote returns text as one word for a POSIX shell.
+func ShellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+
 // Dash returns text, or "-" if it is empty.
 func Dash(text string) string { return cmp.Or(text, "-") }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -29,7 +30,7 @@ func Sources(cmd *cobra.Command) config.Sources {
 		file, _ = lookup(config.EnvPrefix + "CONFIG")
 	}
 	if file == "" {
-		file, optional = config.DefaultFile(), true
+		file, optional = defaultFile(cmd), true
 	}
 	if expanded, err := config.ExpandHome(file); err == nil { // otherwise the file is reported as missing
 		file = expanded
@@ -37,6 +38,33 @@ func Sources(cmd *cobra.Command) config.Sources {
 	src := config.System(file, optional)
 	src.Lookup, src.Known = lookup, config.Names(cmd.Root())
 	return src
+}
+
+// The files that "runnel cluster install" leaves on a node's machine.
+const (
+	NodeConfigDir   = "/etc/runnel"
+	NodeConfigFile  = "runnel.conf"
+	NodeInstallFile = "installed.json"
+)
+
+// defaultFile returns the user's configuration file. If there is none, a command that calls a node uses
+// the configuration of the bundle on this machine, provided that the user may read it.
+func defaultFile(cmd *cobra.Command) string {
+	own := config.DefaultFile()
+	has := func(flag string) bool { return cmd.Flags().Lookup(flag) != nil }
+	callsNode := has("endpoint") || (has("admin") || has("http")) && !has("data-dir")
+	if _, err := os.Stat(own); err == nil || !callsNode {
+		return own
+	}
+	if _, err := os.Stat(filepath.Join(NodeConfigDir, NodeInstallFile)); err != nil {
+		return own
+	}
+	f, err := os.Open(filepath.Join(NodeConfigDir, NodeConfigFile))
+	if err != nil {
+		return own
+	}
+	defer f.Close()
+	return f.Name()
 }
 
 // Stdio is where a command reads and writes.

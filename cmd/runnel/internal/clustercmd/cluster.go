@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/local"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/progress"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
+	"github.com/runnel-io/runnel/cmd/runnel/internal/setupcmd"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -23,10 +24,10 @@ import (
 func New(std cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "cluster",
-		Short:   "Show and change the nodes and Raft groups of a cluster",
+		Short:   "Set up a cluster; show and change its nodes and Raft groups",
 		GroupID: "use",
-		Long: `Show and change the nodes and Raft groups of a cluster. These commands require operator access, and --endpoint can
-be any node.
+		Long: `"init", "install" and "bundle" set up the machines of a cluster. The other commands show and change its nodes and
+Raft groups. They require operator access, and --endpoint can be any node.
 
 NODE is a node ID, a unique prefix of one, or the node's --peer address. GROUP is a group number or "metadata".
 
@@ -35,7 +36,8 @@ The change continues after a timeout, Ctrl-C or --wait=off. With --output json, 
 resulting cluster status.
 
 Exit code 10 means that the state of the cluster does not allow the change; the message gives the reason.`,
-		Example: `  runnel cluster status
+		Example: `  runnel cluster init 10.0.0.1 10.0.0.2 10.0.0.3
+  runnel cluster status
   runnel cluster drain 4f1d          # before removing or repairing a node
   runnel cluster replace 4f1d        # after losing a node`,
 	}
@@ -43,7 +45,7 @@ Exit code 10 means that the state of the cluster does not allow the change; the 
 		newClusterStatus(std), newClusterAdd(std), newClusterDrain(std), newClusterUndrain(std), newClusterRemove(std), newClusterReplace(std),
 		newClusterBalance(std), newClusterTransfer(std), newClusterRebuild(std), newClusterFinalize(std), local.ClusterRecover(std),
 		newClusterMove(std), newClusterResume(std), newClusterVerify(std), newClusterAcceptLoss(std), newClusterStrictAuth(std),
-		newClusterUndoPeriod(std),
+		newClusterUndoPeriod(std), setupcmd.Init(std), setupcmd.Bundle(std), setupcmd.Install(std),
 	)
 	return cmd
 }
@@ -59,7 +61,7 @@ type clusterCmd struct {
 }
 
 func newClusterCmd(std cli.Stdio, until string) *clusterCmd {
-	c := &clusterCmd{Remote: remote.New(std, remote.Cluster, "table", "json")}
+	c := &clusterCmd{Remote: remote.New(std, remote.Operations, "table", "json")}
 	if until != "" {
 		c.AddWait(until)
 	}

@@ -22,7 +22,7 @@ type View struct {
 
 // Command returns "runnel doctor".
 func Command(std cli.Stdio) *cobra.Command {
-	r := remote.New(std, remote.Cluster, "table", "json")
+	r := remote.New(std, remote.Operations, "table", "json")
 	node := &config.Server{}
 	settings := node.Settings()
 	var look string
@@ -39,8 +39,9 @@ The configuration checks read the same file, environment variables and flags as 
 conflicting settings, the files that the settings name, and this machine's limits, disk space and sync latency. Run
 the command as the node's user.
 
-The cluster checks use --endpoint. They cover node health, clock skew, quorums, replica counts, format versions,
-disks, certificates, --auth strict without peer certificates, and every alarm of "runnel cluster status".
+The cluster checks use --endpoint, or else the node that the settings describe. They cover node health, clock skew,
+quorums, replica counts, format versions, disks, certificates, --auth strict without peer certificates, and every
+alarm of "runnel cluster status".
 
 The exit code is 1 if any check fails. Warnings do not affect it.`,
 		Example: `  runnel doctor --config /etc/runnel/runnel.conf

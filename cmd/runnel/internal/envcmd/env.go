@@ -20,9 +20,10 @@ import (
 
 // New returns "runnel env".
 func New(std cli.Stdio) *cobra.Command {
-	var address string
+	var address, balancer string
 	r, s := &remote.Remote{}, &config.Settings{}
 	s.Add(config.Setting{Name: "http", Usage: "`ADDRESS` or URL of the node's AWS API", Default: "127.0.0.1:4567", Parse: config.Text(&address)})
+	addBalancer(s, &balancer)
 	s.Add(config.Setting{Name: "region", Usage: "`NAME` of the region that the tools use", Default: "us-east-1", Parse: config.Text(&r.Region)})
 	s.Add(config.Setting{
 		Name: "key", Parse: cli.AnyText(&r.Config.AccessKey),
@@ -32,16 +33,13 @@ func New(std cli.Stdio) *cobra.Command {
 		Name: "tls-ca", Parse: cli.AnyText(&r.Config.CA),
 		Usage: "connect with TLS and trust the CA certificates in this PEM `FILE`; \"system\" uses the tools' own CAs",
 	})
-	s.Add(config.Setting{
-		Name: "syntax", Default: "sh", Parse: config.OneOf(&r.Config.Output, "sh", "plain", "json"),
-		Usage: "output `SYNTAX`: sh, json, or plain for the unquoted lines of Docker's --env-file and $GITHUB_ENV",
-	})
+	addSyntax(s, &r.Config.Output)
 	cmd := &cobra.Command{
 		Use:     "env",
 		Short:   "Print the variables that point AWS tools at a node",
 		GroupID: "use",
 		Long: `Print the environment variables with which the AWS CLI, the SDKs, SAM, the CDK, the Serverless Framework and
-Terraform use a node. The command does not contact the node.
+Terraform use a node. The command does not contact the node. "runnel env create" also creates an access key.
 
 The variables replace the shell's AWS credentials and profile, so that a tool which ignores AWS_ENDPOINT_URL does not
 use them on AWS. With --key, the output contains the key's secret.`,
@@ -50,8 +48,15 @@ use them on AWS. With --key, the output contains the key's secret.`,
   runnel env --syntax plain >> "$GITHUB_ENV"`,
 		Args: cobra.NoArgs,
 	}
+	cmd.AddCommand(newCreate(std))
 	return cli.Bind(cmd, s, func(context.Context, []string) error {
-		values, err := variables(r, address)
+		if balancer != "" && !namesHTTP(cmd) {
+			address = balancer
+		}
+		if r.Config.CA == "" && !cmd.Flags().Changed("http") {
+			r.Config.CA = remote.ConfiguredListener(cmd, "http").CA()
+		}
+		values, err := offlineVariables(r, address)
 		if err != nil {
 			return err
 		}
@@ -59,7 +64,25 @@ use them on AWS. With --key, the output contains the key's secret.`,
 	})
 }
 
-func variables(r *remote.Remote, address string) (map[string]string, error) {
+func addBalancer(s *config.Settings, p *string) {
+	s.Add(config.Setting{Name: "balancer", Usage: "`ADDRESS` or URL of the cluster's load balancer; it replaces the configuration file's http", Parse: cli.AnyText(p)})
+}
+
+func addSyntax(s *config.Settings, p *string) {
+	s.Add(config.Setting{
+		Name: "syntax", Default: "sh", Parse: config.OneOf(p, "sh", "plain", "json"),
+		Usage: "output `SYNTAX`: sh, json, or plain for the unquoted lines of Docker's --env-file and $GITHUB_ENV",
+	})
+}
+
+// namesHTTP reports whether --http was given as a flag or a variable.
+func namesHTTP(cmd *cobra.Command) bool {
+	value, _ := cli.Sources(cmd).Lookup(config.EnvPrefix + "HTTP")
+	return value != "" || cmd.Flags().Changed("http")
+}
+
+func offlineVariables(r *remote.Remote, addresses string) (map[string]string, error) {
+	address, _, _ := strings.Cut(addresses, ",") // other commands accept a list
 	endpoint, err := remote.AWSURL(address, r.Config.CA != "")
 	if err != nil {
 		return nil, err
@@ -70,11 +93,27 @@ func variables(r *remote.Remote, address string) (map[string]string, error) {
 			return nil, err
 		}
 	}
+	ca, err := caFile(r)
+	return variables(endpoint, r.Region, ca, key), err
+}
+
+// caFile returns the absolute path of --tls-ca, or "" if tools need no file.
+func caFile(r *remote.Remote) (string, error) {
+	if r.Config.CA == "" || r.Config.CA == config.SystemCA {
+		return "", nil
+	}
+	if _, err := r.TLS(); err != nil {
+		return "", err
+	}
+	return filepath.Abs(r.Config.CA)
+}
+
+func variables(endpoint, region, ca string, key remote.Key) map[string]string {
 	values := map[string]string{
 		"AWS_ENDPOINT_URL":                    endpoint,
 		"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS": "false",
-		"AWS_REGION":                          r.Region,
-		"AWS_DEFAULT_REGION":                  r.Region,
+		"AWS_REGION":                          region,
+		"AWS_DEFAULT_REGION":                  region,
 		"AWS_ACCESS_KEY_ID":                   key.ID,
 		"AWS_SECRET_ACCESS_KEY":               key.Secret,
 		"AWS_EC2_METADATA_DISABLED":           "true",
@@ -90,17 +129,10 @@ func variables(r *remote.Remote, address string) (map[string]string, error) {
 	if key.SessionToken != "" {
 		values["AWS_SESSION_TOKEN"] = key.SessionToken
 	}
-	if r.Config.CA != "" && r.Config.CA != config.SystemCA {
-		if _, err := r.TLS(); err != nil {
-			return nil, err
-		}
-		file, err := filepath.Abs(r.Config.CA)
-		if err != nil {
-			return nil, err
-		}
-		values["AWS_CA_BUNDLE"], values["NODE_EXTRA_CA_CERTS"] = file, file
+	if ca != "" {
+		values["AWS_CA_BUNDLE"], values["NODE_EXTRA_CA_CERTS"] = ca, ca
 	}
-	return values, nil
+	return values
 }
 
 // write prints all variables or, after an error, none.
@@ -118,7 +150,7 @@ func write(w io.Writer, syntax string, values map[string]string) error {
 		case strings.ContainsFunc(value, unicode.IsControl):
 			return cli.Usage("the value of %s contains a control character", name)
 		case syntax == "sh": // the semicolons keep an eval without quotes working
-			fmt.Fprintf(&text, "export %s='%s';\n", name, strings.ReplaceAll(value, "'", `'\''`))
+			fmt.Fprintf(&text, "export %s=%s;\n", name, cli.ShellQuote(value))
 		default:
 			fmt.Fprintf(&text, "%s=%s\n", name, value)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/runnel-io/runnel/internal/config"
 )
 
-var keys = remote.Resource{ListHint: `Run "runnel key list" to list the access keys.`}
+var keys = remote.Resource{ListHint: `Run "runnel key list" to list the access keys.`, OperatorsOnly: true}
 
 // New returns "runnel key".
 func New(std cli.Stdio) *cobra.Command {

@@ -70,6 +70,9 @@ type Key struct {
 // AccessKey reads the file of --key, or else the variables that AWS's programs use.
 func (r *Remote) AccessKey() (k Key, err error) {
 	file := r.Config.AccessKey
+	if file == "" && r.unsigned {
+		return k, nil
+	}
 	if file == "" {
 		k.ID, k.Secret, k.SessionToken = os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), os.Getenv("AWS_SESSION_TOKEN")
 		if (k.ID == "") != (k.Secret == "") {

@@ -37,11 +37,16 @@ type Resource struct {
 	ListHint string
 	// NoHint lists the errors whose usual advice would mislead.
 	NoHint []stream.Code
+	// OperatorsOnly marks a command that an operator can run without an access key. It never creates
+	// the key of --operator-key, which would need a quorum and disk space.
+	OperatorsOnly bool
 }
 
 var (
 	// Cluster is for commands that apply to the whole cluster, or take no name.
 	Cluster = Resource{}
+	// Operations is like Cluster, for commands that make only operator calls.
+	Operations = Resource{OperatorsOnly: true}
 	// Stream is for commands whose first argument is an existing stream.
 	Stream = Resource{Regional: true, Explain: ExplainStream}
 	// FixedLimits is the NoHint of resources whose limits --quotas does not lift.

@@ -36,7 +36,9 @@ type Remote struct {
 	Wait    bool          // see AddWait
 	Timeout time.Duration // see AddWait
 
-	about Resource
+	about       Resource
+	operatorKey string // file of --operator-key
+	unsigned    bool   // the environment's credentials are not for this cluster
 	// The realm of plain names and that of --region; both are zero until findRegion needs them.
 	home, realm stream.Realm
 }
@@ -51,7 +53,17 @@ func New(std cli.Stdio, about Resource, outputs ...string) *Remote {
 	r.Settings.Add(config.Setting{
 		Name: "region", Usage: "`NAME` of the region of streams, queues, tables and other resources (default: the cluster's region)", Parse: regionName(&r.Region),
 	})
+	r.Settings.Add(config.Setting{
+		Name: "operator-key", Parse: cli.AnyText(&r.operatorKey),
+		Usage: "access key `FILE` to use unless --key or $AWS_ACCESS_KEY_ID has a key of Runnel; if it is missing, an operator's key is created and saved there",
+	})
 	return r
+}
+
+// Prepare completes the loaded settings. Bind calls it; a command that does not use Bind must do so itself.
+func (r *Remote) Prepare(ctx context.Context, cmd *cobra.Command) error {
+	r.locate(cmd)
+	return r.useOperatorKey(ctx)
 }
 
 // Connect returns a client for the loaded settings.
@@ -79,6 +91,9 @@ func (r *Remote) Bind(cmd *cobra.Command, do Action) *cobra.Command {
 		cli.SetHint(cmd, code, "")
 	}
 	return cli.Bind(cmd, r.Settings, func(ctx context.Context, args []string) error {
+		if err := r.Prepare(ctx, cmd); err != nil {
+			return err
+		}
 		var opts []client.Option
 		if r.Retries != nil {
 			defer r.Retries.Stop()
