@@ -74,7 +74,11 @@ func (s *Service) putMedia(ctx context.Context, w http.ResponseWriter, r *awsapi
 	}()
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("X-Runnel-Retention-Hours", strconv.Itoa(v.RetentionHours)) // tells whether to expect PERSISTED
-	if err := control.Flush(); err != nil {
+	// HAProxy 2.6 ends a response whose headers arrive together with "100 Continue". A client that asked for
+	// that sends without waiting for the headers, so it gets them with the first acknowledgement.
+	if r.HTTP.Header.Get("Expect") != "" {
+		w.WriteHeader(http.StatusOK)
+	} else if err := control.Flush(); err != nil {
 		return err
 	}
 	if err := causeOf(ctx, u.run()); err != nil {
