@@ -19,6 +19,10 @@ if [[ $suites =~ \ (java|flink|iceberg|kcl|retries) ]]; then
 	command -v javac >/dev/null || missing+=(default-jdk-headless)
 	command -v mvn >/dev/null || missing+=(maven)
 fi
+if [[ $suites == *" libcurl "* ]]; then
+	command -v curl >/dev/null || missing+=(curl)
+	PATH=$PATH:/usr/sbin command -v haproxy >/dev/null || missing+=(haproxy)
+fi
 command -v ip >/dev/null || missing+=(iproute2)
 command -v openssl >/dev/null || missing+=(openssl)
 if [ ${#missing[@]} -gt 0 ]; then

@@ -70,7 +70,7 @@ class Node:
                 raise RuntimeError(f"node ended with {self.process.wait()}:\n{self.said()}")
             if line.startswith("ready"):
                 return
-            if found := re.search(r"(?:gRPC|http://[0-9.:]+) +([0-9.]+:[0-9]+)", line):
+            if found := re.search(r"(?:gRPC|https?://[0-9.:]+) +([0-9.]+:[0-9]+)", line):
                 self.grpcs.append(found.group(1))
             # A node alone says `AWS` before its address; of several, each has a line, and AWS comes first.
             if (found := re.search(r"https?://[0-9.:]+", line)) and not line.strip().startswith("admin"):

@@ -18,7 +18,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=test/clients
 
-default=(terraform kcl3 python queues events athena go js java go-consumers async-kinesis iceberg groups flink)
+default=(terraform kcl3 python queues events athena go js libcurl java go-consumers async-kinesis iceberg groups flink)
 slow=(kcl1 kcl2 kcl-python kcl-failover retries)
 suites=("${@:2}") library_nodes=(1 3) external=${RUNNEL_EXTERNAL:-}
 case "${suites[*]}" in
@@ -120,10 +120,10 @@ run_suite() {
 			--deselect="$here"/test_{crawlers,lambda}.py::test_three_nodes_and_a_restore
 			--deselect="$here"/{test_glue.py::test_more_partitions,test_warehouse.py::test_scripts}
 		)
-		step "boto3 and the AWS CLI, nodes: 3" pytest "$here" --ignore="$here"/{athena,events,kcl,queues,retries} "${long[@]}" --nodes 3
+		step "boto3 and the AWS CLI, nodes: 3" pytest "$here" --ignore="$here"/{athena,events,kcl,libcurl,queues,retries} "${long[@]}" --nodes 3
 		[ -n "${RUNNEL_FULL:-}" ] || return 0
 		# The ignored files start their own nodes, so a second run would only repeat the first.
-		step "boto3 and the AWS CLI, nodes: 1" pytest "$here" --ignore="$here"/{athena,events,kcl,queues,retries} \
+		step "boto3 and the AWS CLI, nodes: 1" pytest "$here" --ignore="$here"/{athena,events,kcl,libcurl,queues,retries} \
 			--ignore="$here"/test_{alarms,analytics,analytics_cluster,analytics_strict,athena,bucket_settings,buckets,crawlers,data_pipeline,deny,docs,events,examples,execution_roles,functions,job_commands,jobs,lambda,logs,mappings,parameters,quotas,restart,retries,roles,rolling,stack_files,stacks,strict,video_commands,video_recovery,warehouse,workflows}.py
 		;;
 	queues) # These tests start their own nodes.
@@ -141,7 +141,14 @@ run_suite() {
 			step "aws-sdk-go-v2, nodes: $nodes" env RUNNEL_NODES="$nodes" go test -tags grpcnotrace,clients -count=1 "./$here/..."
 		done
 		;;
-	js) for nodes in 1 3; do step "aws-sdk-js v3, nodes: $nodes" on "$nodes" node --test "$here/js/"; done ;;
+	js)
+		for nodes in 1 3; do step "aws-sdk-js v2 and v3, nodes: $nodes" on "$nodes" node --test "$here"/js/*.test.mjs; done
+		"$RUNNEL" cert cluster 127.0.0.1 --cert-dir "$logs/certs" >/dev/null
+		step "aws-sdk-js v2, nodes: 3, TLS and strict authentication" on 3 --auth strict \
+			--http-tls-cert "$logs/certs/server-127.0.0.1.crt" --http-tls-key "$logs/certs/server-127.0.0.1.key" -- \
+			env NODE_EXTRA_CA_CERTS="$logs/certs/ca.crt" node --test "$here/js/v2.test.mjs"
+		;;
+	libcurl) step "the C video producer's requests with libcurl, directly and through HAProxy" pytest "$here/libcurl" ;;
 	java)
 		step "AWS SDK for Java v2, nodes: 1, strict authentication" on 1 --auth strict -- "${maven[@]}" "$here/java/pom.xml" -DexcludedGroups=any-key
 		step "AWS SDK for Java v2, nodes: 3" on 3 "${maven[@]}" "$here/java/pom.xml" -DexcludedGroups=strict

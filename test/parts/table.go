@@ -216,9 +216,9 @@ var parts = []part{
 		files: []string{"test/clients", "test/drift", "examples", "docs", "README.md"},
 	},
 	{
-		name: "clients-sdks", about: "the SDKs for Go, JavaScript and Java, and consumer libraries",
-		command: "test/clients/run.sh bin/runnel go js java go-consumers async-kinesis groups", packages: []string{"test/clients"},
-		server: everyService, files: append(clientFiles("js", "java", "goconsumers", "consumers", "groups"), "examples/python", "proto", "docs/migrating.md"),
+		name: "clients-sdks", about: "the SDKs for Go, JavaScript and Java, libcurl, and consumer libraries",
+		command: "test/clients/run.sh bin/runnel go js libcurl java go-consumers async-kinesis groups", packages: []string{"test/clients"},
+		server: everyService, files: append(clientFiles("js", "libcurl", "java", "goconsumers", "consumers", "groups"), "examples/python", "proto", "docs/migrating.md"),
 	},
 	{
 		name: "clients-retries", about: "that the retries of four AWS SDKs are stored once while responses are lost and leaders are killed",
