@@ -87,7 +87,9 @@ func (c *Client) CreateDelivery(ctx context.Context, name, source string, to Buc
 // CreateDeliveryTo is like CreateDelivery, for any type of destination. destination is a JSON
 // object that holds one destination member of a Firehose CreateDeliveryStream request:
 //
-//	{"HttpEndpointDestinationConfiguration": {"EndpointConfiguration": {"Url": "https://example.com/in"}, "S3Configuration": {…}}}
+//	{"HttpEndpointDestinationConfiguration": {"EndpointConfiguration": {"Url": "https://example.com/in"}, "RetryOptions": {…}}}
+//
+// Without an S3Configuration, the cluster keeps the dead letters; see DeadLetterUsage.
 func (c *Client) CreateDeliveryTo(ctx context.Context, name, source, destination string) error {
 	return c.CreateDeliveryWith(ctx, name, DeliverySpec{Source: source, Destination: destination})
 }
@@ -138,7 +140,7 @@ func (c *Client) DescribeDelivery(ctx context.Context, name string) (DeliveryInf
 }
 
 // DeleteDelivery deletes a delivery stream. Directly put records that have not been delivered are
-// lost.
+// lost, and so are its dead letters in the cluster.
 func (c *Client) DeleteDelivery(ctx context.Context, name string) error {
 	_, err := c.deliveries(mutating).DeleteDelivery(ctx, &runnelv1.DeleteDeliveryRequest{Name: name})
 	return err

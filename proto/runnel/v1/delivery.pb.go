@@ -261,7 +261,8 @@ type CreateDeliveryRequest struct {
 	Bucket *Bucket `protobuf:"bytes,3,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	// An alternative to bucket for any type of destination: a JSON object that holds one destination
 	// member of a Firehose CreateDeliveryStream request, such as
-	// HttpEndpointDestinationConfiguration.
+	// HttpEndpointDestinationConfiguration. Without an S3Configuration, the cluster keeps the dead
+	// letters.
 	Destination string `protobuf:"bytes,4,opt,name=destination,proto3" json:"destination,omitempty"`
 	// The key that encrypts directly put records, starting with the first; empty for none.
 	Key           string            `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`

@@ -359,8 +359,9 @@ func (x *ReadDeadLettersRequest) GetFrom() *DeadLetterPosition {
 }
 
 type ReadDeadLettersResponse struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Bucket string                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty if the page is from the cluster.
+	Bucket string `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	// At most 100.
 	Letters []*DeadLetter `protobuf:"bytes,2,rep,name=letters,proto3" json:"letters,omitempty"`
 	// Absent on the last page.

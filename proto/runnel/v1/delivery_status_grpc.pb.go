@@ -32,9 +32,11 @@ const (
 type DeliveryStatusServiceClient interface {
 	// GetDeliveryStatus adds up the statistics of all nodes. It needs firehose:DescribeDeliveryStream.
 	GetDeliveryStatus(ctx context.Context, in *GetDeliveryStatusRequest, opts ...grpc.CallOption) (*GetDeliveryStatusResponse, error)
-	// ReadDeadLetters returns a page of the records that RetryDelivery would redeliver, from any kind
-	// of object store. It needs firehose:ReadDeadLetters, s3:ListBucket on the bucket of the
-	// error output, and s3:GetObject on its objects.
+	// ReadDeadLetters returns a page of the records that RetryDelivery would redeliver: first those that
+	// the cluster keeps, and then those in the bucket. It needs firehose:ReadDeadLetters. Records in the
+	// cluster also need kinesis:GetRecords on the source stream or, for direct puts,
+	// firehose:UpdateDestination. Records in a bucket need s3:ListBucket on it, and s3:GetObject on its
+	// objects.
 	ReadDeadLetters(ctx context.Context, in *ReadDeadLettersRequest, opts ...grpc.CallOption) (*ReadDeadLettersResponse, error)
 }
 
@@ -75,9 +77,11 @@ func (c *deliveryStatusServiceClient) ReadDeadLetters(ctx context.Context, in *R
 type DeliveryStatusServiceServer interface {
 	// GetDeliveryStatus adds up the statistics of all nodes. It needs firehose:DescribeDeliveryStream.
 	GetDeliveryStatus(context.Context, *GetDeliveryStatusRequest) (*GetDeliveryStatusResponse, error)
-	// ReadDeadLetters returns a page of the records that RetryDelivery would redeliver, from any kind
-	// of object store. It needs firehose:ReadDeadLetters, s3:ListBucket on the bucket of the
-	// error output, and s3:GetObject on its objects.
+	// ReadDeadLetters returns a page of the records that RetryDelivery would redeliver: first those that
+	// the cluster keeps, and then those in the bucket. It needs firehose:ReadDeadLetters. Records in the
+	// cluster also need kinesis:GetRecords on the source stream or, for direct puts,
+	// firehose:UpdateDestination. Records in a bucket need s3:ListBucket on it, and s3:GetObject on its
+	// objects.
 	ReadDeadLetters(context.Context, *ReadDeadLettersRequest) (*ReadDeadLettersResponse, error)
 	mustEmbedUnimplementedDeliveryStatusServiceServer()
 }
