@@ -127,6 +127,10 @@ func comparedSettings(n *Node) settingcheck.Values {
 	if n.runsAny(supervise.Functions) {
 		values["function-uploads"], values["function-accounts"] = onOff(cfg.Functions.Enabled), listOr(cfg.Functions.Accounts, "none")
 	}
+	if n.runsAny(supervise.Delivery) {
+		values["dead-letter-size"] = strconv.FormatInt(cmp.Or(apps.DeadLetters.StreamBytes, appconfig.DefaultDeadLetterStreamBytes), 10)
+		values["dead-letter-account-size"] = strconv.FormatInt(cmp.Or(apps.DeadLetters.AccountBytes, appconfig.DefaultDeadLetterAccountBytes), 10)
+	}
 	if n.runsAny(supervise.Delivery, supervise.Buckets) {
 		values["delivery-to"], values["delivery-local"] = presence(cfg.Delivery.Buckets != nil && !cfg.Delivery.OwnBuckets), onOff(cfg.Delivery.Local)
 		if store := cfg.Delivery.Place.Remote; store != "" { // two endpoints may lead to one store, so this stops nothing

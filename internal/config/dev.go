@@ -192,6 +192,7 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 	d.addRoles(s)
 	d.addJobs(s)
 	d.addLogs(s)
+	d.addDeadLetters(s)
 	d.addStacks(s)
 	d.addUnkept(s)
 	d.addMessaging(s)

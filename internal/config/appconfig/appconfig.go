@@ -14,4 +14,6 @@ type Config struct {
 	Stacks    Stacks
 	Unkept    unkept.Config
 	Messaging Messaging
+
+	DeadLetters DeadLetters
 }
