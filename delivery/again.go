@@ -30,6 +30,12 @@ type Again struct {
 // The id of the batch follows from the object: when the answer is lost and it comes again, the
 // destination sees the same batch. An object whose records expand past maxRetryBytes makes several.
 func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, which setaside.Which, look bool) (Again, error) {
+	return e.DeliverAgainFrom(ctx, name, version, nil, which, look)
+}
+
+// DeliverAgainFrom is DeliverAgain for the objects of from, or of the route's error output if from is nil.
+// Records that fail again stay where they came from.
+func (e *Engine) DeliverAgainFrom(ctx context.Context, name string, version int, from *setaside.Output, which setaside.Which, look bool) (Again, error) {
 	p, err := e.await(ctx, name, version)
 	if err != nil {
 		return Again{}, err
@@ -39,10 +45,13 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 	if err != nil {
 		return Again{}, err
 	}
-	if route.Failures == nil {
-		return Again{}, stream.Errorf(stream.CodeInvalidArgument, "the error output of this delivery stream cannot be read, so its records cannot be retried")
+	failures, aside := from, Aside(from)
+	if from == nil {
+		if route.Failures == nil {
+			return Again{}, stream.Errorf(stream.CodeInvalidArgument, "the error output of this delivery stream cannot be read, so its records cannot be retried")
+		}
+		failures, aside = route.Failures.SharedWith(e.namesake(s)), route.Aside
 	}
-	failures := route.Failures.SharedWith(e.namesake(s))
 	object, err := failures.Next(ctx, which)
 	if err != nil || object == "" {
 		return Again{}, err
@@ -74,7 +83,7 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 		return Again{}, stream.Errorf(stream.CodeUnavailable, "cannot deliver the records of %s: %s", object, short(err.Error()))
 	}
 	if len(failed) == 0 {
-		return out, route.Failures.Remove(ctx, object)
+		return out, failures.Remove(ctx, object)
 	}
 	out.Reason = short(failed[len(failed)-1].Message)
 	left, err := route.deadLetters(&b, failed)
@@ -85,10 +94,10 @@ func (e *Engine) DeliverAgain(ctx context.Context, name string, version int, whi
 	if left.whole == out.Records { // nothing has arrived, so the object is still right
 		return out, nil
 	}
-	if err := route.Aside.Put(ctx, &left.batch, left.failed, setaside.Try{Attempts: 1, Ended: time.Now()}); err != nil {
+	if err := aside.Put(ctx, &left.batch, left.failed, setaside.Try{Attempts: 1, Ended: time.Now()}); err != nil {
 		return Again{}, err
 	}
-	return out, route.Failures.Remove(ctx, object)
+	return out, failures.Remove(ctx, object)
 }
 
 // ErrorOutput returns the error output that DeliverAgain reads, and the name of its bucket.

@@ -50,7 +50,7 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 	catalog := catalogsvc.New(env)
 	n.delivery = deliverysvc.New(env, n.cfg.Delivery, catalog.Catalog)
 	n.delivery.OnPut, n.delivery.OnEvent = n.recorder.DeliveryPut, n.recorder.DeliveryEvent
-	n.delivery.BucketCheck = n.agreement.buckets
+	n.delivery.BucketCheck, n.delivery.DeadLetterCaps = n.agreement.buckets, apps.DeadLetters
 	buckets := bucketsvc.New(env, n.delivery)
 	catalog.Lake, n.delivery.Lake = buckets.Lake(), buckets.Lake()
 	functions := n.newFunctionService(env, buckets)

@@ -44,6 +44,9 @@ type Definition struct {
 	// itself, and for all records as they came, if BackupAll says so.
 	Backup    *S3  `json:"backup,omitempty"`
 	BackupAll bool `json:"backupAll,omitempty"`
+	// DeadLettersInCluster is set if ErrorBucket was named on a cluster without bucket storage. Nobody
+	// has then checked that the bucket exists or who owns it, so it stays unused until it is named again.
+	DeadLettersInCluster bool `json:"deadLettersInCluster,omitempty"`
 
 	// Roles are the named roles that existed, by ARN. A part whose role is not here has the node's rights.
 	Roles map[string]principal.Principal `json:"roles,omitempty"`
@@ -154,7 +157,8 @@ func (d *Definition) Check(name string) error {
 		if err := d.Backup.check(name); err != nil {
 			return err
 		}
-	} else if d.Aside() == nil || d.BackupAll {
+	}
+	if d.Backup == nil && d.BackupAll || d.Aside() == nil && d.destinationBucketUse() != "" {
 		return invalid("S3Configuration, the backup bucket, must be provided.")
 	}
 	if err := d.checkPartitions(); err != nil || !d.Processing.Enabled {
@@ -182,9 +186,15 @@ func (d *Definition) checkPartitions() error {
 }
 
 func (s *S3) check(name string) error {
-	switch {
-	case !bucketPattern.MatchString(s.Bucket):
+	if !bucketPattern.MatchString(s.Bucket) {
 		return invalid("%.300q is not a valid bucket name", s.Bucket)
+	}
+	return s.checkSettings(name)
+}
+
+// checkSettings checks everything except the name of the bucket.
+func (s *S3) checkSettings(name string) error {
+	switch {
 	case s.BufferMiB < 1 || s.BufferMiB > maxBufferMiB:
 		return invalid("SizeInMBs must be from 1 to %d, not %d", maxBufferMiB, s.BufferMiB)
 	case s.BufferSec < 0 || s.BufferSec > maxBufferSec:
@@ -240,17 +250,6 @@ func (s *S3) Buffering() (bytes int, wait time.Duration) {
 
 // To is the destination, of a definition that Check has passed.
 func (d *Definition) To() Kind { return d.kinds()[0] }
-
-// Aside is the bucket for records that are not taken.
-func (d *Definition) Aside() *S3 {
-	switch {
-	case d.S3 != nil:
-		return d.S3
-	case d.Redshift != nil:
-		return d.Redshift.Bucket
-	}
-	return d.Backup
-}
 
 // Encode is how the definition is stored.
 func (d *Definition) Encode() ([]byte, error) { return json.Marshal(d) }

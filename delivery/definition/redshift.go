@@ -23,7 +23,8 @@ type Redshift struct {
 	Kept     StoredSecret `json:"secret,omitzero"` // in place of both
 	RetrySec int          `json:"retrySec"`
 	Logging  Logging      `json:"logging,omitzero"`
-	// Bucket has what Redshift loads, and what was not taken.
+	// Bucket has what Redshift loads, and the dead letters. With a jdbc:postgresql:// URL it may have
+	// no name, and then only its buffering applies.
 	Bucket *S3 `json:"bucket"`
 }
 
@@ -73,6 +74,15 @@ func (r *Redshift) Command() (*copycommand.Command, error) {
 	return c, nil
 }
 
+func (r *Redshift) readsJSONPaths() bool {
+	command, err := r.Command()
+	if err != nil {
+		return false
+	}
+	f, err := command.Format()
+	return err == nil && f.PathsBucket != ""
+}
+
 // Buffering implements Kind.
 func (r *Redshift) Buffering() (bytes int, wait time.Duration) { return r.Bucket.Buffering() }
 
@@ -83,10 +93,18 @@ func (r *Redshift) check(name string) error {
 	if r.Bucket == nil {
 		return invalid("S3Configuration must be provided.")
 	}
-	if err := r.Bucket.check(name); err != nil {
+	to, err := r.Database()
+	if err != nil {
 		return err
 	}
-	to, err := r.Database()
+	switch {
+	case r.Bucket.Bucket != "":
+		err = r.Bucket.check(name)
+	case to.Redshift:
+		err = invalid("A jdbc:redshift:// URL needs a BucketARN in S3Configuration for its staging objects; jdbc:postgresql:// does not.")
+	default:
+		err = r.Bucket.checkSettings(name)
+	}
 	if err != nil {
 		return err
 	}

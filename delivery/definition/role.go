@@ -36,7 +36,7 @@ func (d *Definition) Role() string {
 // All are zero unless logging is enabled for the destination or for one of its buckets.
 func (d *Definition) Log() (group, stream string, as *principal.Principal) {
 	role, logging := d.identity()
-	for _, b := range []*S3{d.Aside(), d.Backup} {
+	for _, b := range []*S3{d.ErrorBucket(), d.Backup} {
 		if b != nil && !logging.Enabled {
 			role, logging = b.Role, b.Logging
 		}

@@ -125,21 +125,12 @@ func (p *Places) Open(s *delivery.Stream, version int, d *definition.Definition)
 	if err := p.destination(r, s, version, d); err != nil {
 		return nil, err
 	}
-	store, names, err := p.store(d.Aside(), s, version)
+	err := p.errorOutput(r, s, version, d)
 	if err != nil {
 		return nil, err
 	}
 	if d.Channel != nil {
-		r.Aside = setaside.New(destination.On(store, destination.Terms{Owner: d.Channel.BackupOwner}), names).Of(d.Source.StreamARN)
 		return r, p.channel(r, s, d)
-	}
-	aside := setaside.New(store, names).OwnedBy(p.owner(s.Name))
-	r.Aside = aside
-	if p.ownAccount(s.Name) { // other accounts must not read the buckets
-		r.Failures = aside
-	}
-	if to, ok := r.To.(*warehouse.Destination); ok {
-		r.Aside = &warehouse.Aside{To: to, DeadLetters: aside}
 	}
 	if d.BackupAll {
 		if r.Backup, err = p.bucket(d.Backup, s, version); err != nil {
@@ -158,6 +149,30 @@ func (p *Places) Open(s *delivery.Stream, version int, d *definition.Definition)
 		err = p.convert(r, s, version, d.S3)
 	}
 	return r, err
+}
+
+// errorOutput sets the bucket for a route's dead letters. If there is none, the caller of Open must set Aside.
+func (p *Places) errorOutput(r *delivery.Route, s *delivery.Stream, version int, d *definition.Definition) error {
+	if d.Aside() == nil {
+		return nil
+	}
+	store, names, err := p.store(d.Aside(), s, version)
+	if err != nil {
+		return err
+	}
+	if d.Channel != nil {
+		r.Aside = setaside.New(destination.On(store, destination.Terms{Owner: d.Channel.BackupOwner}), names).Of(d.Source.StreamARN)
+		return nil
+	}
+	aside := setaside.New(store, names).OwnedBy(p.owner(s.Name))
+	r.Aside = aside
+	if p.ownAccount(s.Name) { // other accounts must not read the buckets
+		r.Failures = aside
+	}
+	if to, ok := r.To.(*warehouse.Destination); ok {
+		r.Aside = &warehouse.Aside{To: to, DeadLetters: aside}
+	}
+	return nil
 }
 
 // destination sets where a route leads.

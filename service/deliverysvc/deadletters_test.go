@@ -45,7 +45,7 @@ func TestDeadLetterPages(t *testing.T) {
 		check(output.Put(t.Context(), batch, failed, setaside.Try{}))
 	}
 	read := func(from *runnelv1.DeadLetterPosition) *runnelv1.ReadDeadLettersResponse {
-		page, err := readPage(t.Context(), output, "b", from)
+		page, err := readPage(t.Context(), output, "b", from, func(string) error { return nil })
 		check(err)
 		return page
 	}

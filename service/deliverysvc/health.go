@@ -57,7 +57,11 @@ func (s *Service) conditions() (all []health.Condition) {
 		case !d.OwnSource && s.broker.Incarnation(d.Source) == 0:
 			stalled("reads stream "+d.Source+", which does not exist", fmt.Sprintf(`run "runnel stream create %s", or delete the %s`, d.Source, what.Type))
 		case failing[d.ID] != "":
-			stalled("keeps failing: "+failing[d.ID], "fix its source or destination; it then resumes automatically")
+			if usage, ok := s.lastUsage(d); ok && usage.Problem() != "" {
+				stalled("waits because "+usage.Problem(), usage.Remedy(d.Name))
+			} else {
+				stalled("keeps failing: "+failing[d.ID], "fix its source or destination; it then resumes automatically")
+			}
 		}
 	}
 	return all

@@ -44,9 +44,11 @@ func (s *Service) needsOf(fullName string, d *definition.Definition) *needs {
 
 // roles returns the ARNs of the roles in use, with duplicates.
 func (n *needs) roles() []string {
-	all := []string{n.d.Role(), cmp.Or(n.d.Aside().Role, n.d.Role())}
-	if n.d.Backup != nil {
-		all = append(all, cmp.Or(n.d.Backup.Role, n.d.Role()))
+	all := []string{n.d.Role()}
+	for _, bucket := range []*definition.S3{n.d.ErrorBucket(), n.d.Backup} {
+		if bucket != nil {
+			all = append(all, cmp.Or(bucket.Role, n.d.Role()))
+		}
 	}
 	for _, r := range n.rights {
 		all = append(all, r.Role)

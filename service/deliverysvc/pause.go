@@ -25,12 +25,8 @@ func (s *Service) PauseReason(id uint64) string {
 	if reason, _ := s.holds.Reason(s.broker, id); reason != "" {
 		return reason
 	}
-	if s.BucketsUnshared() {
-		return "the cluster has several nodes, and this one would write objects to its own data directory; " +
-			"restart all nodes with --delivery-to set to a shared directory, s3://, gs:// or azblob://"
-	}
-	if s.foundUnshared() {
-		return `the nodes do not share one --delivery-to; "runnel cluster status" names those that differ`
+	if reason := s.storagePause(id); reason != "" {
+		return reason
 	}
 	if bucket := s.foreignBucket(id); bucket != "" {
 		return "bucket " + bucket + ` belongs to another account; update the destination, or have an operator run "runnel delivery assign-bucket"`

@@ -111,7 +111,9 @@ func (s *Service) authorizing(open delivery.Open) delivery.Open {
 		if to, ok := route.To.(*iceberg.Destination); ok && d.Iceberg != nil { // a record can name any table
 			to.Authorize = func(t destination.Table) error { return actor.Check(n.appendRows(t.Database, t.Name)) }
 		}
-		route.Aside = authorizedAside{route.Aside, actor, n}
+		if route.Aside != nil {
+			route.Aside = authorizedAside{route.Aside, actor, n}
+		}
 		route.Authorize = func() error {
 			if err := actor.Check(n.rights...); err != nil {
 				// A refused batch moves to the next version, which may have another role or bucket.

@@ -4,9 +4,11 @@
 package deliverysvc
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"log/slog"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -28,9 +30,10 @@ import (
 	"github.com/runnel-io/runnel/delivery/reach"
 	"github.com/runnel-io/runnel/delivery/routes"
 	"github.com/runnel-io/runnel/delivery/secrets"
-	"github.com/runnel-io/runnel/delivery/setaside"
+	"github.com/runnel-io/runnel/internal/config/appconfig"
 	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/deliverysvc/internal/letterstore"
 	"github.com/runnel-io/runnel/service/deliverysvc/internal/mirroring"
 	"github.com/runnel-io/runnel/service/internal/icebergtable"
 	"github.com/runnel-io/runnel/service/internal/lake"
@@ -62,6 +65,8 @@ type Config struct {
 	Secrets   *secrets.Directory      // that delivery streams may name
 	Functions processing.Functions    // that delivery streams may call; the service closes them
 	Iceberg   *iceberg.Catalog        // of the tables that delivery streams append to
+	// HTTP replaces the client for destinations that speak HTTP, in tests. Local and Roots do not apply to it.
+	HTTP *http.Client
 }
 
 // Place is where the buckets are. At most one field is set.
@@ -81,6 +86,8 @@ type Service struct {
 	Lake *lake.Lake
 	// BucketCheck, if set before Register, holds back delivery and other users of the buckets.
 	BucketCheck BucketCheck
+	// DeadLetterCaps, if set before Register, replaces the default caps on the dead letters in the cluster.
+	DeadLetterCaps appconfig.DeadLetters
 
 	env     *service.Env
 	cfg     Config
@@ -89,11 +96,15 @@ type Service struct {
 	log     *slog.Logger
 	engine  *delivery.Engine // nil if cfg.Buckets is
 	backlog *partitionBacklog
+	letters *letterstore.Store
 
 	resolver    FunctionResolver // may be nil
 	pauses      atomic.Pointer[decodedPauses]
 	holds       mirroring.Holds
 	bucketUsers atomic.Pointer[bucketUsers]
+	bucketUses  atomic.Pointer[bucketUses]
+	unconfirmed atomic.Bool // the engine runs, but BucketCheck has no result yet
+	census      atomic.Pointer[letterstore.Census]
 }
 
 // New returns the service. It reads the schemas for format conversion from c.
@@ -124,8 +135,9 @@ func (s *Service) Register(r *service.Registry) error {
 		},
 	})
 	s.registerStatus(r)
+	s.registerClusterLetters(r)
 	s.env.Unkept.AddLister(s.listUnkept)
-	nodes := roster.New(s.broker, supervise.Delivery, func() bool { return !s.BucketsUnshared() })
+	nodes := roster.New(s.broker, supervise.Delivery, s.canDeliverAll)
 	defer s.registerHealth(r)                           // once s.engine is set
 	defer callAwaitPause.Handle(s.broker, s.awaitPause) // once s.engine is set
 	if s.cfg.Buckets == nil {
@@ -138,7 +150,7 @@ func (s *Service) Register(r *service.Registry) error {
 	places := s.places()
 	places.Called = newFunctionMetrics(r.Metrics(), s.exists).count
 	s.engine = delivery.New(delivery.Config{
-		Streams: &activeStreams{broker: s.broker, log: s.log}, Source: s.source(c, nodes), Open: s.authorizing(places.Open), Paused: s.PauseReason, Node: s.env.NodeID,
+		Streams: &activeStreams{broker: s.broker, log: s.log}, Source: s.source(c, nodes), Open: s.guardingBuckets(s.authorizing(places.Open)), Paused: s.PauseReason, Node: s.env.NodeID,
 		Incarnation: s.broker.Incarnation, Memory: s.cfg.Memory, Plan: s.env.Memory, Trace: s.env.Trace, Logger: s.log, Observe: s.OnEvent,
 		ReadBarrier: s.broker.Cluster().ReadBarrier, Logs: s.env.Logs, Home: home, Roster: nodes,
 	})
@@ -152,11 +164,15 @@ func (s *Service) Run(ctx context.Context) error {
 		return nil
 	}
 	s.awaitMetadata(ctx)
-	s.awaitBucketCheck(ctx)
-	var registering sync.WaitGroup
-	registering.Go(supervise.Func(ctx, func() { s.backlog.run(ctx) }))
+	s.unconfirmed.Store(s.AwaitSharedBuckets(ctx) != nil && !s.foundUnshared())
+	var background sync.WaitGroup
+	background.Go(supervise.Func(ctx, func() {
+		s.awaitBucketCheck(ctx)
+		s.backlog.run(ctx)
+	}))
+	background.Go(supervise.Func(ctx, func() { s.tendLetters(ctx) }))
 	s.engine.Run(ctx)
-	registering.Wait()
+	background.Wait()
 	if s.cfg.Functions != nil {
 		if err := s.cfg.Functions.Close(); err != nil {
 			s.log.Warn("cannot stop the delivery stream functions", "error", err)
@@ -169,7 +185,7 @@ func (s *Service) Run(ctx context.Context) error {
 func (s *Service) places() *routes.Places {
 	to := reach.Policy{Local: s.cfg.Local, Roots: s.cfg.Roots}
 	places := &routes.Places{
-		Buckets: s.openBucket, Reach: to, HTTP: to.HTTP(), Home: s.env.Home, AWS: s.cfg.AWS, Secrets: s.cfg.Secrets, FunctionsOf: s.FunctionsOf,
+		Buckets: s.openBucket, Reach: to, HTTP: cmp.Or(s.cfg.HTTP, to.HTTP()), Home: s.env.Home, AWS: s.cfg.AWS, Secrets: s.cfg.Secrets, FunctionsOf: s.FunctionsOf,
 		Iceberg: s.cfg.Iceberg, Schemas: registrySchemas{s.catalog},
 		Tables: func(of stream.Realm) convert.Tables { return tables{s.catalog, of, s.backlog} },
 	}
@@ -183,15 +199,17 @@ func (s *Service) places() *routes.Places {
 }
 
 // Admit returns an error unless the nodes can deliver to the destination of d. name is the full name
-// of the delivery stream or channel. In strict mode Admit claims the buckets for its account.
+// of the delivery stream or channel. In strict mode Admit claims the buckets for its account. Without
+// bucket storage it sets d.DeadLettersInCluster, so the caller must encode d afterwards.
 func (s *Service) Admit(name string, d *definition.Definition) error {
 	if s.cfg.Buckets == nil {
 		return stream.Errorf(stream.CodeInvalidArgument, "Delivery is not enabled on this server.")
 	}
-	if s.BucketsUnshared() {
-		return stream.Errorf(stream.CodeInvalidArgument, "Each node of this cluster would write objects to its own data "+
-			"directory. Start all nodes with --delivery-to set to a shared directory, s3://, gs:// or azblob://.")
+	if use := d.BucketUse(); use != "" && s.BucketsUnshared() {
+		return stream.Errorf(stream.CodeInvalidArgument, "The delivery stream needs a bucket for %s, but this cluster has no bucket storage. "+
+			"Start all nodes with --delivery-to set to a shared directory, s3://, gs:// or azblob://.", use)
 	}
+	s.placeDeadLetters(d)
 	if err := s.places().Check(name, d); err != nil {
 		return stream.Errorf(stream.CodeInvalidArgument, "The destination is not available on this server: %v", err)
 	}
@@ -205,6 +223,9 @@ func (s *Service) Admit(name string, d *definition.Definition) error {
 		return err
 	}
 	if err := s.rejectMirrorLoop(d); err != nil {
+		return err
+	}
+	if err := s.acceptClusterLetters(d); err != nil {
 		return err
 	}
 	return s.claimBuckets(name, d)
@@ -231,17 +252,6 @@ func (s *Service) Status(name string) (delivery.Status, bool) {
 		}
 	}
 	return delivery.Status{}, false
-}
-
-// retry delivers dead-lettered records again; see delivery.Engine.DeliverAgain.
-func (s *Service) retry(ctx context.Context, name string, version int, which setaside.Which, dryRun bool) (delivery.Again, error) {
-	if s.engine == nil {
-		return delivery.Again{}, stream.Errorf(stream.CodeUnavailable, "Delivery is not enabled on this server.")
-	}
-	if err := s.AwaitSharedBuckets(ctx); err != nil {
-		return delivery.Again{}, err
-	}
-	return s.engine.DeliverAgain(ctx, name, version, which, dryRun)
 }
 
 // exists reports whether this node knows the delivery stream.

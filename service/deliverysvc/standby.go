@@ -64,6 +64,8 @@ func (k standbys) BindRoles(ctx context.Context, c *mirrored.Copy, name string, 
 	return missing, nil
 }
 
+func (k standbys) PlaceDeadLetters(d *definition.Definition) { k.s.placeDeadLetters(d) }
+
 // Admit accepts what the creator of the mirror could have created.
 func (k standbys) Admit(c *mirrored.Copy, name string, d *definition.Definition) error {
 	authorize := func(action, resource string) error {

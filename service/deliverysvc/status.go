@@ -42,15 +42,9 @@ type statusServer struct {
 
 func (s *Service) registerStatus(r *service.Registry) {
 	callStatus.Handle(s.broker, func(_ context.Context, id uint64) (nodeStatus, error) { return s.ownStatus(id), nil })
-	byName := func(_ context.Context, req interface{ GetName() string }) (string, error) {
-		if err := stream.CheckFullName(req.GetName()); err != nil {
-			return "", err
-		}
-		return s.env.Home.DeliveryARN(req.GetName()), nil
-	}
 	runnelv1.RegisterDeliveryStatusServiceServer(r.GRPC(grpcapi.Rules{
-		runnelv1.DeliveryStatusService_GetDeliveryStatus_FullMethodName: grpcapi.Allow(byName, "firehose:DescribeDeliveryStream").Unaudited(),
-		runnelv1.DeliveryStatusService_ReadDeadLetters_FullMethodName:   grpcapi.Allow(byName, "firehose:ReadDeadLetters").Bounded(usualPageBytes),
+		runnelv1.DeliveryStatusService_GetDeliveryStatus_FullMethodName: grpcapi.Allow(s.deliveryARN, "firehose:DescribeDeliveryStream").Unaudited(),
+		runnelv1.DeliveryStatusService_ReadDeadLetters_FullMethodName:   grpcapi.Allow(s.deliveryARN, "firehose:ReadDeadLetters").Bounded(usualPageBytes),
 	}), &statusServer{Service: s, reading: make(chan struct{}, 1)})
 }
 
@@ -131,13 +125,27 @@ func (s *statusServer) GetDeliveryStatus(ctx context.Context, req *runnelv1.GetD
 // visibleError returns as much of an error as DescribeDelivery shows the caller. The first clause is
 // the engine's own, and the rest can quote a record.
 func (s *statusServer) visibleError(ctx context.Context, d *broker.Delivery, text string) string {
-	action, resource := "firehose:UpdateDestination", s.env.Home.DeliveryARN(d.Name)
-	if !d.OwnSource {
-		action, resource = "kinesis:GetRecords", s.env.Home.ARN(d.Source)
-	}
+	action, resource := s.rightToRecords(d)
 	if grpcapi.Authorize(ctx, action, resource) == nil {
 		return text
 	}
 	what, _, _ := strings.Cut(text, ":")
 	return what + ": details need " + action + " on " + resource
+}
+
+// rightToRecords returns the right that a caller needs to see the records of a delivery stream. No action
+// reads direct puts, but a caller who may change their destination can get them.
+func (s *Service) rightToRecords(d *broker.Delivery) (action, resource string) {
+	if d.OwnSource {
+		return "firehose:UpdateDestination", s.env.Home.DeliveryARN(d.Name)
+	}
+	return "kinesis:GetRecords", s.env.Home.ARN(d.Source)
+}
+
+// deliveryARN is the resource of a gRPC request that names a delivery stream.
+func (s *Service) deliveryARN(_ context.Context, req interface{ GetName() string }) (string, error) {
+	if err := stream.CheckFullName(req.GetName()); err != nil {
+		return "", err
+	}
+	return s.env.Home.DeliveryARN(req.GetName()), nil
 }

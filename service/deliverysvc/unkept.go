@@ -23,7 +23,7 @@ func (s *Service) openBucket(bucket, kmsKey string) (destination.Store, error) {
 // ignoresKey reports whether d names a KMS key that will not encrypt its objects.
 func (s *Service) ignoresKey(d *definition.Definition) bool {
 	hasKey := func(b *definition.S3) bool { return b != nil && b.KMSKey != "" }
-	return s.cfg.Place.isDirectory() && (hasKey(d.Aside()) || hasKey(d.Backup) || d.Channel != nil && d.Channel.Table == nil && d.Channel.KMSKey != "")
+	return s.cfg.Place.isDirectory() && (hasKey(d.ErrorBucket()) || hasKey(d.Backup) || d.Channel != nil && d.Channel.Table == nil && d.Channel.KMSKey != "")
 }
 
 // acceptKey returns an error if d has such a key without the operator's consent.

@@ -46,7 +46,7 @@ func commonMembers(update bool, mostMiB, mostSec int64, modes ...string) []shape
 		shapes.Optional("RetryOptions", retryOptions, "how long a batch is retried before it is dead-lettered"),
 		shapes.Optional("ProcessingConfiguration", processors, "processors"),
 		shapes.Optional("S3BackupMode", shapes.Enum(modes...), modes[0]+" by default; "+modes[1]+" also backs up every source record"),
-		demand(update)(bucket, configuration, "the bucket for dead-lettered records and the backup"),
+		demand(update)(bucket, configuration, "the bucket for the backup, and for dead-lettered records unless the cluster keeps them"),
 		shapes.Optional("CloudWatchLoggingOptions", logging, "where errors are logged"),
 	}
 }
@@ -64,7 +64,16 @@ func applyCommon(d *definition.Definition, to *definition.Common, r shape.Struct
 		}
 		d.BackupAll = r.Text("S3BackupMode") == all
 	}
+	useNamedBucket(d, r)
 	return applyBackup(d, r, "S3Configuration", "S3Update")
+}
+
+// useNamedBucket sends later dead letters to the bucket that an update names. The server decides
+// otherwise if it still has no bucket storage.
+func useNamedBucket(d *definition.Definition, r shape.Struct) {
+	if r.Shape.Index([]byte("S3Update")) >= 0 && r.Inner("S3Update").Has("BucketARN") {
+		d.DeadLettersInCluster = false
+	}
 }
 
 // applyBackup changes the bucket of the backup. Its member has one name in a configuration and
@@ -123,7 +132,9 @@ func describeCommon(o shape.Out, d *definition.Definition, c *definition.Common,
 		mode = modes[1]
 	}
 	o.Text("S3BackupMode", mode)
-	o.Struct("S3DestinationDescription", func(o shape.Out) { describeBucket(o, d.Backup) })
+	if d.Backup != nil {
+		o.Struct("S3DestinationDescription", func(o shape.Out) { describeBucket(o, d.Backup) })
+	}
 	describeLogging(o, &c.Logging)
 }
 

@@ -18,9 +18,25 @@ import (
 )
 
 var (
-	newDestination     = shapes.Structure("Destination", destinationMembers(false)...)
+	newDestination     = shapes.Structure("Destination", withOptionalBuckets(destinationMembers(false))...)
 	changedDestination = shapes.Structure("Destination", destinationMembers(true)...)
 )
+
+// withOptionalBuckets lets a document leave out the S3Configuration that AWS's model requires, so that
+// the cluster keeps the dead letters. Definition.Check rejects the destinations that need a bucket.
+func withOptionalBuckets(destinations []shape.Member) []shape.Member {
+	for _, d := range destinations {
+		at := d.Shape.Index([]byte("S3Configuration"))
+		if at < 0 {
+			continue
+		}
+		bucket := &d.Shape.Members[at]
+		if bucket.Required = false; d.Name == "Redshift"+configurationEnd { // it also has the BufferingHints
+			bucket.Shape = shapes.Structure(bucket.Shape.Name, s3Members(true)...)
+		}
+	}
+	return destinations
+}
 
 // Configure changes a definition to what a JSON document says, for those who do not come
 // through this API. The document has the one member of CreateDeliveryStream, or of

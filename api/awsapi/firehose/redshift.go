@@ -67,6 +67,7 @@ func applyRedshift(d *definition.Definition, r shape.Struct) error {
 			}
 		}
 	}
+	useNamedBucket(d, r)
 	applySecret(&to.Kept, r)
 	if r.Inner("SecretsManagerConfiguration").Bool("Enabled") && !r.Has("Username") && !r.Has("Password") {
 		to.User, to.Password = "", "" // the secret replaces them

@@ -111,7 +111,9 @@ func describeS3(o shape.Out, d *definition.Definition) { describeBucket(o, d.S3)
 // describeBucket writes what S3DestinationDescription has.
 func describeBucket(o shape.Out, b *definition.S3) {
 	o.Text("RoleARN", b.Role)
-	o.Text("BucketARN", awsarn.S3+b.Bucket)
+	if b.Bucket != "" {
+		o.Text("BucketARN", awsarn.S3+b.Bucket)
+	}
 	shapes.WriteText(o, "Prefix", b.Prefix)
 	shapes.WriteText(o, "ErrorOutputPrefix", b.ErrorPrefix)
 	describeHints(o, b.BufferMiB, b.BufferSec)

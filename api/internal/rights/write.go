@@ -20,7 +20,11 @@ import (
 // AsWriter returns c with the condition keys of d's writes. Without them, Write would fail for a bucket
 // whose policy demands an ACL or encryption.
 func AsWriter(c auth.Caller, d *definition.Definition) auth.Caller {
-	for key, value := range d.Aside().Conditions() {
+	bucket := cmp.Or(d.Aside(), d.Backup)
+	if bucket == nil {
+		return c
+	}
+	for key, value := range bucket.Conditions() {
 		c = *c.WithCondition(key, value)
 	}
 	return c
@@ -80,8 +84,10 @@ func objectsOf(name string, d *definition.Definition) ([]string, error) {
 	if d.BackupAll {
 		add(d.Backup, "")
 	}
-	for _, failure := range failuresOf(d) {
-		add(d.Aside(), failure)
+	if d.Aside() != nil {
+		for _, failure := range failuresOf(d) {
+			add(d.Aside(), failure)
+		}
 	}
 	return all, failed
 }

@@ -130,7 +130,7 @@ func (k *Checker) conditions() []health.Condition {
 	switch {
 	case k.problem.Problem != "":
 		c.Subject, c.Remedy = "--delivery-to", remedy
-		c.Message = "the nodes do not share --delivery-to, so delivery waits, and queries and S3 calls fail: " + k.problem.Problem
+		c.Message = "the nodes do not share --delivery-to, so delivery to buckets waits, and queries and S3 calls fail: " + k.problem.Problem
 	case k.unusable != nil:
 		c.Message = node + " cannot use --delivery-to: " + k.unusable.Error()
 		c.Remedy = "repair the mount, and restart the node"

@@ -54,6 +54,7 @@ func (k Kind) store(ctx context.Context, c *mirrored.Copy, name string, e *expor
 	if err != nil {
 		return nil, err
 	}
+	k.Deliveries.PlaceDeadLetters(d)
 	var previous *definition.Definition
 	if old != nil {
 		previous, _ = definition.Decode(old.Definition) // one that cannot be read is replaced

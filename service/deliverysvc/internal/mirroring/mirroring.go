@@ -18,6 +18,8 @@ import (
 type Deliveries interface {
 	// BindRoles replaces the source's roles in d by this cluster's. old is the previous version, or nil.
 	BindRoles(ctx context.Context, c *mirrored.Copy, name string, d, old *definition.Definition) (missing []mirrored.Item, err error)
+	// PlaceDeadLetters changes d as Admit would, so that it can be compared with the stored standby first.
+	PlaceDeadLetters(d *definition.Definition)
 	Admit(c *mirrored.Copy, name string, d *definition.Definition) error
 	// Paused reports whether a user or a restore has paused a delivery stream.
 	Paused(id uint64) (bool, error)
