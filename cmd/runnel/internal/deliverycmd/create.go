@@ -2,6 +2,7 @@ package deliverycmd
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
@@ -47,7 +48,10 @@ separators. To get one line per record from a source stream, use the AppendDelim
 
 The --destination file holds a CreateDeliveryStream request, as for "aws firehose --cli-input-json", or only its
 destination member. The request's source stream, tags and encryption apply; the source's RoleARN and
-ThroughputHintInMBs are ignored. NAME and --from override the file. Unknown members are errors.`,
+ThroughputHintInMBs are ignored. NAME and --from override the file. Unknown members are errors.
+
+HTTP, Splunk, OpenSearch, Kafka, PostgreSQL and stream destinations need no bucket. Without an S3Configuration, or on
+a cluster without --delivery-to, the cluster keeps their dead letters; see "runnel delivery dead-letters".`,
 		Example: `  runnel delivery create clicks --to lake/clicks/ --compression GZIP
   runnel delivery create archive --from orders --to 'archive/!{timestamp:yyyy-MM}/' --error-prefix 'failed/!{firehose:error-output-type}/'
   runnel delivery create events --destination endpoint.json`,
@@ -71,7 +75,13 @@ ThroughputHintInMBs are ignored. NAME and --from override the file. Unknown memb
 		if err != nil {
 			return err
 		}
-		return r.Result(viewOfDelivery(d.Delivery), "delivery stream %s created: %s", args[0], d.Status)
+		note := ""
+		if d.Bucket.Name == "" {
+			if letters, _ := clusterLetters(ctx, c, args[0]); letters != nil { // the status command reports an error
+				note = fmt.Sprintf("\nthe cluster keeps its dead letters, up to %s", cli.Size(letters.CapBytes))
+			}
+		}
+		return r.Result(viewOfDelivery(d.Delivery), "delivery stream %s created: %s%s", args[0], d.Status, note)
 	})
 }
 

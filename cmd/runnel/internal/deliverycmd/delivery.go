@@ -31,7 +31,7 @@ node's --delivery-to setting selects where buckets are stored.`,
   tail -F app.log | runnel delivery put clicks
   runnel delivery status clicks`,
 	}
-	cmd.AddCommand(newDeliveryCreate(std), newDeliveryList(std), newDeliveryDescribe(std), newDeliveryStatus(std), newDeliveryPut(std), newDeliveryRetry(std), newDeliveryUpdate(std),
+	cmd.AddCommand(newDeliveryCreate(std), newDeliveryList(std), newDeliveryDescribe(std), newDeliveryStatus(std), newDeliveryPut(std), newDeliveryRetry(std), newDeadLetters(std), newDeliveryUpdate(std),
 		newDeliveryPause(std), newDeliveryResume(std), newDeliveryAssignBucket(std), newDeliveryTag(std), newDeliveryEncrypt(std), newDeliveryDelete(std))
 	return cmd
 }
@@ -156,7 +156,7 @@ func newDeliveryDescribe(std cli.Stdio) *cobra.Command {
 func newDeliveryDelete(std cli.Stdio) *cobra.Command {
 	r := remote.New(std, deliveries)
 	cmd := &cobra.Command{
-		Use: "delete NAME", Short: "Delete a delivery stream and its undelivered direct puts",
+		Use: "delete NAME", Short: "Delete a delivery stream, its undelivered direct puts and its dead letters in the cluster",
 		Example: "  runnel delivery delete clicks", Args: deliveryName,
 	}
 	return r.Bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {

@@ -22,9 +22,9 @@ func newDeliveryRetry(std cli.Stdio) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use: "retry NAME", Short: "Redeliver failed records from the error output",
-		Long: `Redeliver the failed records under a delivery stream's error prefix to its current destination, one object at a
-time. An object is deleted once its records are delivered; records that fail again stay in the error output. If the
-command is interrupted, run it again to continue.`,
+		Long: `Redeliver a delivery stream's dead letters to its current destination, one object at a time: first those in the
+cluster, and then those under its bucket's error prefix. An object is deleted once its records are delivered; records
+that fail again stay in the error output. If the command is interrupted, run it again to continue.`,
 		Example: "  runnel delivery retry clicks --dry-run\n  runnel delivery retry clicks --kind processing-failed --since 24h", Args: deliveryName,
 	}
 	cmd.Flags().StringVar(&which.Kind, "kind", "", "retry only this error `TYPE`, the last part of the error prefix, e.g. processing-failed")

@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // deliveryStatusView is how a delivery stream does, as --output json shows it.
@@ -24,6 +25,41 @@ type deliveryStatusView struct {
 	Paused string              `json:"paused,omitempty"` // the reason
 	Shards []deliveryShardView `json:"shards"`
 	Node   *deliveryNodeView   `json:"node,omitempty"` // that was asked
+	// DeadLetters is set if the cluster has dead letters, or gets the new ones.
+	DeadLetters *clusterLettersView `json:"deadLetters,omitempty"`
+}
+
+type clusterLettersView struct {
+	Records         uint64 `json:"records"`
+	Bytes           int64  `json:"bytes"`
+	CapBytes        int64  `json:"capBytes"`
+	AccountBytes    int64  `json:"accountBytes"`
+	AccountCapBytes int64  `json:"accountCapBytes"`
+	Problem         string `json:"problem,omitempty"` // the cap that has been reached, and the remedy
+}
+
+// clusterLetters returns nil if a delivery stream has no dead letters in the cluster, and sends none there.
+func clusterLetters(ctx context.Context, c *client.Client, name string) (*clusterLettersView, error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // the rest of the status must not wait for the key-value store
+	defer cancel()
+	u, err := c.DeadLetterUsage(ctx, name)
+	switch {
+	case err != nil && stream.CodeOf(err) != stream.CodeInternal: // that of an older node, which lacks the service
+		return nil, err
+	case !u.InCluster && u.Records == 0:
+		return nil, nil
+	}
+	return &clusterLettersView{u.Records, u.Bytes, u.CapBytes, u.AccountBytes, u.AccountCapBytes, u.Problem}, nil
+}
+
+func (v *clusterLettersView) show(r *remote.Remote) {
+	if v == nil {
+		return
+	}
+	r.Say("dead letters in the cluster: %s, %s of %s", cli.Plural(v.Records, "record"), cli.Size(v.Bytes), cli.Size(v.CapBytes))
+	if v.Problem != "" {
+		r.Say("delivery waits at the next record that fails, because %s", v.Problem)
+	}
 }
 
 type deliveryShardView struct {
@@ -59,9 +95,9 @@ func newDeliveryStatus(std cli.Stdio) *cobra.Command {
 	r := remote.New(std, deliveries, "table", "json")
 	cmd := &cobra.Command{
 		Use: "status NAME", Short: "Show the backlog and recent errors of a delivery stream",
-		Long: `Show the number and age of the undelivered records in each shard, across all nodes. For the node at --endpoint, also
-show what it has delivered since it started, how many records it sent to the error output and why, and the first 100
-bytes of the latest failed records.`,
+		Long: `Show the number and age of the undelivered records in each shard, across all nodes, and the dead letters that the
+cluster keeps. For the node at --endpoint, also show what it has delivered since it started, how many records it sent
+to the error output and why, and the first 100 bytes of the latest failed records.`,
 		Example: "  runnel delivery status clicks", Args: deliveryName,
 	}
 	return r.Bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
@@ -70,6 +106,9 @@ bytes of the latest failed records.`,
 			return err
 		}
 		v := statusOfDelivery(&d)
+		if v.DeadLetters, err = clusterLetters(ctx, c, args[0]); err != nil {
+			fmt.Fprintf(r.Err, "cannot count the dead letters in the cluster: %v\n", err)
+		}
 		if r.JSON() {
 			return cli.PrintJSON(r.Out, v)
 		}
@@ -89,7 +128,7 @@ bytes of the latest failed records.`,
 		if note := backlogNote(&d); note != "" {
 			r.Say("%s", note)
 		}
-		if v.Node == nil {
+		if v.DeadLetters.show(r); v.Node == nil {
 			return nil
 		}
 		if v.Node.Objects == 0 {
