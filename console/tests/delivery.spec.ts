@@ -192,7 +192,7 @@ test("the node accepts the form of each other destination", async ({ page }) => 
     OpenSearch: search,
     Elasticsearch: search,
     "OpenSearch Serverless": search,
-    Splunk: { URL: search.URL, Token: "t" },
+    Splunk: { URL: search.URL, Token: "t", "Bucket for dead letters": "unused" },
     "PostgreSQL or Redshift": {
       "JDBC URL": `jdbc:postgresql://${address}/db`,
       Table: "t",
@@ -205,10 +205,13 @@ test("the node accepts the form of each other destination", async ({ page }) => 
   for (const [label, form] of Object.entries(forms)) {
     await click(page, "Create delivery stream");
     await field(page, "Destination").selectOption({ label });
-    for (const [name, value] of Object.entries({ Name: unique("other"), "Bucket for dead letters": "unused", ...form }))
-      await field(page, name).fill(value);
+    for (const [name, value] of Object.entries({ Name: unique("other"), ...form })) await field(page, name).fill(value);
     await submit(page, "Create");
     await expect(page.getByText(`→ ${label}`)).toContainText(address);
+    await open(page, "Dead letters");
+    await expect(
+      page.getByText(label === "Splunk" ? "kept in the bucket unused" : "kept in the cluster"),
+    ).toBeVisible();
     await open(page, "Delivery");
   }
   server.close();

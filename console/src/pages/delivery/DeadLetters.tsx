@@ -80,7 +80,7 @@ export function DeadLetters({ delivery: { name, paused } }: { delivery: Delivery
           <Card
             flush
             title="Dead letters"
-            description={`Records that could not be delivered, kept in the bucket ${bucket}.`}
+            description={`Records that could not be delivered, kept in the ${bucket ? `bucket ${bucket}` : "cluster"}.`}
             actions={
               <>
                 <Button small icon="refresh" onClick={query.refresh}>
@@ -144,7 +144,11 @@ export function DeadLetters({ delivery: { name, paused } }: { delivery: Delivery
                     ["Sequence number", <span class="mono">{open.record}</span>],
                     [
                       "Stored in",
-                      <Link to={objectLink(bucket, open.object)}>Line {open.line} of its error object</Link>,
+                      bucket ? (
+                        <Link to={objectLink(bucket, open.object)}>Line {open.line} of its error object</Link>
+                      ) : (
+                        "The cluster"
+                      ),
                     ],
                   ]}
                 />

@@ -75,7 +75,7 @@ export function DeliveryPage({ params: { name = "", tab = "monitoring" } }: Rout
   }
 
   async function remove() {
-    const body = `${delivery?.source ? "The source stream keeps its records." : "Undelivered records are lost."} Delivered data stays.`;
+    const body = `${delivery?.source ? "The source stream keeps its records." : "Undelivered records are lost."} Dead letters in the cluster are deleted. Delivered data stays.`;
     if (!(await confirm({ title: `Delete ${name}?`, body, action: "Delete", typed: name }))) return;
     await deliveries.deleteDelivery(request);
     toast(`Deleting ${name}`);
@@ -120,7 +120,9 @@ export function DeliveryPage({ params: { name = "", tab = "monitoring" } }: Rout
               <Tabs
                 label="Delivery stream"
                 value={tab}
-                items={tabs.map(([id, label]) => ({ id, label, to: path(["delivery", name, id]) }))}
+                items={tabs
+                  .filter(([id]) => id !== "objects" || destination?.bucket)
+                  .map(([id, label]) => ({ id, label, to: path(["delivery", name, id]) }))}
               />
               {delivery.paused && (
                 <Notice tone="warn" title="Nothing is being delivered">

@@ -153,9 +153,14 @@ export const kinds: Kind[] = [
   },
 ];
 
-/** What every destination but a bucket needs in addition. */
+/** What every destination but a bucket has in addition. Without a bucket, the cluster keeps the dead letters. */
 export const errorOutput: Setting[] = [
-  { label: "Bucket for dead letters", path: "S3Configuration.BucketARN", example: "lake" },
+  {
+    label: "Bucket for dead letters",
+    path: "S3Configuration.BucketARN",
+    example: "None: the cluster keeps them",
+    optional: true,
+  },
   { label: "Prefix for dead letters", path: "S3Configuration.ErrorOutputPrefix", initial: "failed/", optional: true },
 ];
 

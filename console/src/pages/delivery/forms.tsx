@@ -121,13 +121,22 @@ export function CreateDialog({ onClose }: { onClose: () => void }) {
           .map((s) => (s.path.endsWith("SizeInMBs") ? { ...s, initial: "64" } : s)),
       ]
     : kind.settings;
-  const more = toBucket ? [] : errorOutput;
+  const bucket = errorOutput[0]!;
+  const needsBucket = kind.id === "Iceberg";
+  const hasBucket = needsBucket || !!values[bucket.path];
+  const more = toBucket
+    ? []
+    : [
+        needsBucket ? { ...bucket, example: "lake", optional: false } : bucket,
+        ...(hasBucket ? errorOutput.slice(1) : []),
+      ];
 
   function build() {
     const RoleARN = `arn:aws:iam::${account()}:role/delivery`; // The API requires one. It has no effect unless it exists.
     const config: Config = kind.needsRole ? { RoleARN } : {};
-    if (!toBucket) config.S3Configuration = { RoleARN };
-    else if (converts)
+    if (!toBucket) {
+      if (hasBucket) config.S3Configuration = { RoleARN };
+    } else if (converts)
       config.DataFormatConversionConfiguration = {
         SchemaConfiguration: { RoleARN },
         InputFormatConfiguration: { Deserializer: { OpenXJsonSerDe: {} } },
