@@ -181,6 +181,18 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'runnel_delivery_dead_letter_cap_ratio{instance="a", delivery_stream_name="logs"}', values: "0.85x20"}
+      - {series: 'runnel_delivery_dead_letter_cap_ratio{instance="a", delivery_stream_name="few"}', values: "0.1x20"}
+    alert_rule_test:
+      - {alertname: RunnelDeadLettersFilling, eval_time: 2m}
+      - alertname: RunnelDeadLettersFilling
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, delivery_stream_name: logs}
+            exp_annotations: {summary: "The dead letters of delivery stream logs, or of its account, use 85% of the cap at which delivery waits. Run 'runnel delivery retry', or 'runnel delivery dead-letters export --discard'."}
+
+  - interval: 1m
+    input_series:
       - {series: 'runnel_sql_failed{instance="a", application="sick"}', values: "1x60"}
       - {series: 'runnel_sql_failed{instance="a", application="well"}', values: "0x60"}
       - {series: 'runnel_sql_problems{instance="a", application="sick"}', values: "2x60"}
