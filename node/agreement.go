@@ -133,6 +133,7 @@ func comparedSettings(n *Node) settingcheck.Values {
 	}
 	if n.runsAny(supervise.Delivery, supervise.Buckets) {
 		values["delivery-to"], values["delivery-local"] = presence(cfg.Delivery.Buckets != nil && !cfg.Delivery.OwnBuckets), onOff(cfg.Delivery.Local)
+		values["serve-buckets"] = onOff(apps.Buckets.Store != "")
 		if store := cfg.Delivery.Place.Remote; store != "" { // two endpoints may lead to one store, so this stops nothing
 			values["delivery-to"] = store
 		}

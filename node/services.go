@@ -37,11 +37,12 @@ import (
 )
 
 // listServices returns everything that the node serves. A service comes after those that it uses.
-func (n *Node) listServices(env *service.Env) []service.Service {
+func (n *Node) listServices(ctx context.Context, env *service.Env) ([]service.Service, error) {
 	n.queues = queuesvc.New(env, 0) // first, because guards read the policies of queues
 	apps := n.cfg.Applications
 	endpoints := messaging.Config{SQS: apps.Messaging.SQS, SNS: apps.Messaging.SNS, Credentials: n.cfg.Delivery.AWS, Roots: n.cfg.Delivery.Roots}
 	apps.Stacks.Runtimes, apps.Stacks.LocalBuckets = n.cfg.Functions.Runtimes, n.cfg.Delivery.Place.Dir != ""
+	apps.Stacks.RealBuckets = apps.Buckets.Real()
 	env.Guard = n.guard()
 	env.Unkept, env.Messaging = unkept.New(apps.Unkept, n.log), messaging.New(endpoints, env.Guard)
 	roles := iamsvc.New(env, apps.Roles) // sets env.Roles
@@ -52,6 +53,9 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 	n.delivery.OnPut, n.delivery.OnEvent = n.recorder.DeliveryPut, n.recorder.DeliveryEvent
 	n.delivery.BucketCheck, n.delivery.DeadLetterCaps = n.agreement.buckets, apps.DeadLetters
 	buckets := bucketsvc.New(env, n.delivery)
+	if err := buckets.UseStore(ctx, apps.Buckets, n.cfg.Delivery.Roots); err != nil {
+		return nil, fmt.Errorf("--serve-buckets: %w", err)
+	}
 	catalog.Lake, n.delivery.Lake = buckets.Lake(), buckets.Lake()
 	functions := n.newFunctionService(env, buckets)
 	queries := querysvc.New(env, n.queryConfig(), n.queryDir(), n.queryPeers, catalog.Catalog, buckets)
@@ -88,7 +92,7 @@ func (n *Node) listServices(env *service.Env) []service.Service {
 		named(supervise.Stacks, stacksvc.New(env, apps.Stacks)),
 		named(supervise.Mirrors, n.newMirrorService(env)),
 		named(supervise.Metrics, metricsvc.New(env, n.recorder)), // last, so that it stops first and saves while the cluster has a quorum
-	}
+	}, nil
 }
 
 // newMirrorService gives mirrors the outbound rules and the credentials of delivery streams.
@@ -136,13 +140,16 @@ func (n *Node) startSupervision() error {
 	return nil
 }
 
-func (n *Node) openServices(context.Context) (err error) {
+func (n *Node) openServices(ctx context.Context) (err error) {
 	if err := n.startSupervision(); err != nil {
 		return err
 	}
 	env := n.env()
 	n.serviceEnv = env
-	all := n.listServices(env)
+	all, err := n.listServices(ctx, env)
+	if err != nil {
+		return err
+	}
 	for _, open := range n.cfg.Services {
 		s := open(env)
 		all = append(all, service.Supervised(env, fmt.Sprintf("%T", s), s))

@@ -194,6 +194,7 @@ func (d *Node) add(s *Settings, dataDir, keyringUsage, deliveryLocal string) {
 	d.addLogs(s)
 	d.addDeadLetters(s)
 	d.addStacks(s)
+	d.addBuckets(s)
 	d.addUnkept(s)
 	d.addMessaging(s)
 	d.addServices(s)

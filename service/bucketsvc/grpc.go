@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
-	"path/filepath"
 	"regexp"
 	"slices"
 
@@ -17,6 +17,7 @@ import (
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/registry"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/s3api"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
@@ -150,18 +151,18 @@ func (s *bucketServer) ListBuckets(ctx context.Context, _ *runnelv1.ListBucketsR
 	return &runnelv1.ListBucketsResponse{Buckets: all}, nil
 }
 
-func (s *bucketServer) openBucket(ctx context.Context, req bucketRequest) (*store.Bucket, error) {
+func (s *bucketServer) openBucket(ctx context.Context, req bucketRequest) (*registry.Bucket, error) {
 	caller, _ := grpcapi.Caller(ctx)
-	return s.Open(ctx, cmp.Or(caller.Account, s.env.Home.Account), req.GetBucket())
+	return s.buckets.Open(ctx, cmp.Or(caller.Account, s.env.Home.Account), req.GetBucket())
 }
 
-func (s *bucketServer) openObject(ctx context.Context, req objectRequest) (*store.Object, error) {
+func (s *bucketServer) openObject(ctx context.Context, req objectRequest, hint backend.Hint) (*backend.Object, error) {
 	b, err := s.openBucket(ctx, req)
 	if err != nil {
 		return nil, err
 	}
 	defer b.Close()
-	return b.Open(req.GetKey())
+	return b.Open(ctx, backend.Ref{Key: req.GetKey()}, hint)
 }
 
 func summaryOf(o store.Info) *runnelv1.ObjectSummary {
@@ -191,23 +192,24 @@ func (s *bucketServer) ListObjects(ctx context.Context, req *runnelv1.ListObject
 }
 
 func (s *bucketServer) StatObject(ctx context.Context, req *runnelv1.StatObjectRequest) (*runnelv1.StatObjectResponse, error) {
-	o, err := s.openObject(ctx, req)
+	o, err := s.openObject(ctx, req, backend.Hint{})
 	if err != nil {
 		return nil, s.status(ctx, err)
 	}
 	defer o.Close()
-	return &runnelv1.StatObjectResponse{Object: summaryOf(o.Info), Headers: o.Headers, ChecksumAlgorithm: o.Algorithm, Checksum: o.Checksum}, nil
+	return &runnelv1.StatObjectResponse{Object: summaryOf(o.Info.Info), Headers: o.Headers, ChecksumAlgorithm: o.Algorithm, Checksum: o.Checksum}, nil
 }
 
 var errObjectChanged = stream.Errorf(stream.CodeFenced, "the object changed while it was being read; read it again")
 
 func (s *bucketServer) ReadObject(ctx context.Context, req *runnelv1.ReadObjectRequest) (*runnelv1.ReadObjectResponse, error) {
-	o, err := s.openObject(ctx, req)
+	offset := req.GetOffset()
+	first := min(max(offset, 0), 1<<62)
+	o, err := s.openObject(ctx, req, backend.Hint{Content: true, Range: fmt.Sprintf("bytes=%d-%d", first, first+bytesPerRead-1)})
 	if err != nil {
 		return nil, s.status(ctx, err)
 	}
 	defer o.Close()
-	offset := req.GetOffset()
 	switch {
 	case req.GetEtag() != "" && req.GetEtag() != o.ETag:
 		return nil, wire.Status(errObjectChanged)
@@ -215,26 +217,15 @@ func (s *bucketServer) ReadObject(ctx context.Context, req *runnelv1.ReadObjectR
 		return nil, wire.Status(stream.Errorf(stream.CodeInvalidArgument, "offset %d is outside the object, which has %d bytes", offset, o.Size))
 	}
 	data := make([]byte, min(o.Size-offset, bytesPerRead))
-	if n, err := o.ReadAt(data, offset); n < len(data) {
-		if errors.Is(err, io.EOF) { // another program has truncated the file
-			err = errObjectChanged
-		}
-		return nil, s.status(ctx, err)
+	content, err := o.Reader(backend.Span{Offset: offset, Length: int64(len(data))})
+	if err == nil {
+		_, err = io.ReadFull(content, data)
 	}
-	return &runnelv1.ReadObjectResponse{Object: summaryOf(o.Info), Data: data}, nil
-}
-
-func (s *bucketServer) DescribeBucketStorage(ctx context.Context, _ *runnelv1.DescribeBucketStorageRequest) (*runnelv1.DescribeBucketStorageResponse, error) {
-	if s.buckets.Store == nil {
-		return &runnelv1.DescribeBucketStorageResponse{}, nil
+	if err == io.EOF || err == io.ErrUnexpectedEOF || errors.Is(err, backend.ErrConflict) { // another program has written it
+		err = errObjectChanged
 	}
-	buckets, err := s.buckets.Store.Buckets()
 	if err != nil {
 		return nil, s.status(ctx, err)
 	}
-	dir, err := filepath.Abs(s.buckets.Delivery.BucketPlace().Dir)
-	if err != nil {
-		return nil, s.status(ctx, err)
-	}
-	return &runnelv1.DescribeBucketStorageResponse{Directory: dir, Buckets: uint32(len(buckets)), Unshared: s.buckets.Delivery.BucketsUnshared()}, nil
+	return &runnelv1.ReadObjectResponse{Object: summaryOf(o.Info.Info), Data: data}, nil
 }

@@ -30,7 +30,7 @@ func (s *Service) openObject(ctx context.Context, account, bucket, key string) (
 		return nil, err
 	}
 	if s.buckets.Delivery.BucketPlace().Remote != "" {
-		objects, err := s.buckets.OpenRemote(ctx, account, bucket)
+		objects, err := s.buckets.OpenArchive(ctx, account, bucket)
 		if err != nil {
 			return nil, err
 		}
@@ -53,13 +53,17 @@ func (s *Service) openObject(ctx context.Context, account, bucket, key string) (
 
 // Lake returns the buckets as queries and crawlers use them, wherever delivery keeps them.
 func (s *Service) Lake() *lake.Lake {
-	return &lake.Lake{Logger: s.env.Logger, Open: func(ctx context.Context, account, name string) (lake.Bucket, error) {
+	l := &lake.Lake{Logger: s.env.Logger, Open: func(ctx context.Context, account, name string) (lake.Bucket, error) {
 		b, err := s.openInLake(ctx, account, name)
 		if err != nil {
 			return nil, s.userError(ctx, err)
 		}
 		return b, nil
 	}}
+	if s.buckets.Remote != nil {
+		l.Results = s.buckets.Remote
+	}
+	return l
 }
 
 func (s *Service) openInLake(ctx context.Context, account, name string) (lake.Bucket, error) {
@@ -68,13 +72,16 @@ func (s *Service) openInLake(ctx context.Context, account, name string) (lake.Bu
 		b, err := s.Open(ctx, account, name)
 		return lake.Directory(b, filepath.Join(place.Dir, name)), err
 	}
-	objects, err := s.buckets.OpenRemote(ctx, account, name)
+	objects, err := s.buckets.OpenArchive(ctx, account, name)
 	if err != nil {
 		return nil, err
 	}
 	browser, ok := destination.AsBrowser(objects)
 	if !ok {
 		return nil, errors.New("the object store cannot describe its objects")
+	}
+	if served := s.buckets.Remote; served != nil {
+		browser = served.Bucket(name).Browser(browser)
 	}
 	return lake.Remote(browser), nil
 }

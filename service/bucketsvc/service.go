@@ -1,8 +1,8 @@
-// Package bucketsvc serves the S3 API over the directory that delivery writes to.
+// Package bucketsvc serves the S3 API over the directory or the object store that delivery writes to.
 //
-// Package store keeps the objects, internal/registry decides which buckets exist and who may use them,
-// internal/lifecycle expires objects, and internal/s3api is the protocol.
-// Other services read buckets through Service.Open.
+// Package store keeps objects in a directory and internal/s3store in an object store. internal/registry decides
+// which buckets exist and who may use them, internal/lifecycle expires objects, and internal/s3api is the
+// protocol. Other services use buckets through Service.Lake and Service.OpenObject.
 package bucketsvc
 
 import (
@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/internal/lib/metric"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service"
@@ -85,8 +86,21 @@ func (s *Service) Run(ctx context.Context) error {
 	if objects := s.buckets.Store; objects != nil {
 		defer objects.ReleaseIndexes()
 		jobs.Run(ctx, s.removeLeftovers, s.expirer.Run)
+	} else if s.buckets.Remote != nil {
+		sweep := jobs.Task{
+			Schedule: jobs.Every(time.Hour), Run: s.sweepStore,
+			Logger: s.env.Logger, Warning: "cannot remove expired uploads and query results from the object store; trying again in an hour",
+		}
+		jobs.Run(ctx, sweep.Repeat, s.expirer.Run)
 	}
 	return nil
+}
+
+func (s *Service) sweepStore(ctx context.Context) error {
+	if !(jobs.Owner{KV: s.env.KV, Service: supervise.Buckets}).OwnsMetadata() {
+		return nil
+	}
+	return s.buckets.Remote.Sweep(ctx, time.Now())
 }
 
 // removeLeftovers removes what crashes and abandoned uploads leave behind, until ctx ends.
@@ -108,12 +122,15 @@ func (s *Service) removeLeftovers(ctx context.Context) {
 	}
 }
 
-// Open opens a bucket on behalf of an account, and fails if that account may not use it. The caller
+// Open opens a bucket in a directory on behalf of an account, and fails if that account may not use it. The caller
 // must check the user's policies, with auth.Caller.AsOwner, and close the bucket.
 func (s *Service) Open(ctx context.Context, account, bucket string) (*store.Bucket, error) {
 	b, err := s.buckets.Open(ctx, account, bucket)
 	if err != nil {
 		return nil, err
 	}
-	return b.Bucket, nil
+	if b.Directory == nil {
+		return nil, fmt.Errorf("%w as directories", registry.ErrNotServed)
+	}
+	return b.Directory, nil
 }

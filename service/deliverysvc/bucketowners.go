@@ -82,13 +82,18 @@ func (s *Service) BucketUsers(bucket string) []string {
 // claimBuckets returns an error unless the account of the named delivery stream owns, or can
 // claim, all buckets of d.
 func (s *Service) claimBuckets(name string, d *definition.Definition) error {
-	if !s.env.Strict {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), claimTimeout)
 	defer cancel()
 	realm, _ := s.env.Home.Split(name)
 	for _, bucket := range d.Buckets() {
+		if s.Served != nil {
+			if err := s.Served.Ensure(ctx, realm, bucket); err != nil {
+				return err
+			}
+		}
+		if !s.env.Strict {
+			continue
+		}
 		err := s.claimBucket(ctx, realm.Account, bucket)
 		if stream.CodeOf(err) == stream.CodeFenced { // a concurrent claim came first, maybe of the same account
 			err = s.claimBucket(ctx, realm.Account, bucket)
@@ -150,6 +155,11 @@ func (s *Service) assignBucket(ctx context.Context, bucket, account string) erro
 		delete(claim.Settings, bucketclaim.AccessPolicy)
 		claim.Settings.DropLifecycle()
 	}
+	if s.Served != nil {
+		if err := s.Served.Adopt(ctx, bucket, &claim); err != nil {
+			return err
+		}
+	}
 	claim.Account = account
 	if err = bucketclaim.Set(ctx, s.broker, bucket, claim); err == nil && s.env.Strict {
 		fanout.AwaitPolicies(ctx, s.broker)
@@ -181,7 +191,7 @@ func (s *Service) bucketIsEmpty(ctx context.Context, bucket string) (bool, error
 
 // Archive opens a bucket for reading. It does not check which account owns it.
 func (s *Service) Archive(bucket string) (destination.Archive, error) {
-	objects, err := s.cfg.Buckets(bucket, "")
+	objects, err := s.openBucket(bucket, "")
 	if err != nil {
 		return nil, err
 	}

@@ -35,6 +35,7 @@ import (
 	"github.com/runnel-io/runnel/service"
 	"github.com/runnel-io/runnel/service/deliverysvc/internal/letterstore"
 	"github.com/runnel-io/runnel/service/deliverysvc/internal/mirroring"
+	"github.com/runnel-io/runnel/service/internal/bucketclaim"
 	"github.com/runnel-io/runnel/service/internal/icebergtable"
 	"github.com/runnel-io/runnel/service/internal/lake"
 	"github.com/runnel-io/runnel/service/internal/roster"
@@ -88,6 +89,8 @@ type Service struct {
 	BucketCheck BucketCheck
 	// DeadLetterCaps, if set before Register, replaces the default caps on the dead letters in the cluster.
 	DeadLetterCaps appconfig.DeadLetters
+	// Served, if set before Register, replaces Config.Buckets with the buckets that the S3 API serves.
+	Served bucketclaim.Served
 
 	env     *service.Env
 	cfg     Config

@@ -14,6 +14,9 @@ func (p Place) isDirectory() bool { return p.Dir != "" || p.Exposes != "" }
 // openBucket is Config.Buckets, except that a directory ignores a KMS key. Consent is needed only to
 // store the key, so that withdrawing it stops no delivery.
 func (s *Service) openBucket(bucket, kmsKey string) (destination.Store, error) {
+	if s.Served != nil {
+		return s.Served.ForDelivery(bucket, kmsKey), nil
+	}
 	if s.cfg.Place.isDirectory() {
 		kmsKey = ""
 	}

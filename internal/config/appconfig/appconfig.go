@@ -12,6 +12,7 @@ type Config struct {
 	Logs      Logs
 	Jobs      Jobs
 	Stacks    Stacks
+	Buckets   Buckets
 	Unkept    unkept.Config
 	Messaging Messaging
 

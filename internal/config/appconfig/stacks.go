@@ -11,4 +11,5 @@ type Stacks struct {
 	// The node copies these from the settings of functions and delivery.
 	Runtimes     []string
 	LocalBuckets bool
+	RealBuckets  bool // see Buckets.Real
 }

@@ -19,7 +19,7 @@ var Flags = []string{
 	"http-tls-cert", "grpc-tls-cert", "grpc-tls-client-ca", PeerCA, "keyring",
 	"quotas", "unlimited-consumers", "limit-subscriptions", "shard-limit", "log-group-size", "log-account-size",
 	"accept-unkept", "skip-unsupported-types", "function-uploads", "function-accounts", "delivery-local",
-	"services", "delivery-to", "dedup-retries", "dead-letter-size", "dead-letter-account-size",
+	"services", "delivery-to", "serve-buckets", "dedup-retries", "dead-letter-size", "dead-letter-account-size",
 }
 
 // CheckExempt returns an error unless a node may differ from the others in each of the named settings.

@@ -675,8 +675,15 @@ func (x *ReadObjectResponse) GetData() []byte {
 	return nil
 }
 
+// The request's members concern only a node that serves buckets from an object store.
 type DescribeBucketStorageRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Try what the store supports, which writes and deletes a few small objects.
+	Probe bool `protobuf:"varint,1,opt,name=probe,proto3" json:"probe,omitempty"`
+	// s3://BUCKET/PREFIX, to find out whether clients of the S3 API could reach it.
+	Location string `protobuf:"bytes,2,opt,name=location,proto3" json:"location,omitempty"`
+	// An object that has been written to location. Without it, only names are compared.
+	Marker        string `protobuf:"bytes,3,opt,name=marker,proto3" json:"marker,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -711,6 +718,27 @@ func (*DescribeBucketStorageRequest) Descriptor() ([]byte, []int) {
 	return file_runnel_v1_bucket_proto_rawDescGZIP(), []int{10}
 }
 
+func (x *DescribeBucketStorageRequest) GetProbe() bool {
+	if x != nil {
+		return x.Probe
+	}
+	return false
+}
+
+func (x *DescribeBucketStorageRequest) GetLocation() string {
+	if x != nil {
+		return x.Location
+	}
+	return ""
+}
+
+func (x *DescribeBucketStorageRequest) GetMarker() string {
+	if x != nil {
+		return x.Marker
+	}
+	return ""
+}
+
 type DescribeBucketStorageResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The absolute path on the node. Empty if the S3 API has no directory, as with an object store.
@@ -718,7 +746,14 @@ type DescribeBucketStorageResponse struct {
 	// The number of buckets that have a subdirectory there.
 	Buckets uint32 `protobuf:"varint,2,opt,name=buckets,proto3" json:"buckets,omitempty"`
 	// Each node of the cluster has its own directory.
-	Unshared      bool `protobuf:"varint,3,opt,name=unshared,proto3" json:"unshared,omitempty"`
+	Unshared bool `protobuf:"varint,3,opt,name=unshared,proto3" json:"unshared,omitempty"`
+	// Describes the object store whose buckets are served, if there is one.
+	Store string `protobuf:"bytes,4,opt,name=store,proto3" json:"store,omitempty"`
+	// Clients could reach the request's location.
+	Exposed bool `protobuf:"varint,5,opt,name=exposed,proto3" json:"exposed,omitempty"`
+	// What a probe has found, and why it ended early if it did.
+	Features      []*StoreFeature `protobuf:"bytes,6,rep,name=features,proto3" json:"features,omitempty"`
+	Failure       string          `protobuf:"bytes,7,opt,name=failure,proto3" json:"failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -772,6 +807,87 @@ func (x *DescribeBucketStorageResponse) GetUnshared() bool {
 		return x.Unshared
 	}
 	return false
+}
+
+func (x *DescribeBucketStorageResponse) GetStore() string {
+	if x != nil {
+		return x.Store
+	}
+	return ""
+}
+
+func (x *DescribeBucketStorageResponse) GetExposed() bool {
+	if x != nil {
+		return x.Exposed
+	}
+	return false
+}
+
+func (x *DescribeBucketStorageResponse) GetFeatures() []*StoreFeature {
+	if x != nil {
+		return x.Features
+	}
+	return nil
+}
+
+func (x *DescribeBucketStorageResponse) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+type StoreFeature struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// What users meet because the store lacks the feature. Empty if the store has it.
+	Lacking       string `protobuf:"bytes,2,opt,name=lacking,proto3" json:"lacking,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoreFeature) Reset() {
+	*x = StoreFeature{}
+	mi := &file_runnel_v1_bucket_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoreFeature) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoreFeature) ProtoMessage() {}
+
+func (x *StoreFeature) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_bucket_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoreFeature.ProtoReflect.Descriptor instead.
+func (*StoreFeature) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_bucket_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *StoreFeature) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *StoreFeature) GetLacking() string {
+	if x != nil {
+		return x.Lacking
+	}
+	return ""
 }
 
 var File_runnel_v1_bucket_proto protoreflect.FileDescriptor
@@ -828,12 +944,22 @@ const file_runnel_v1_bucket_proto_rawDesc = "" +
 	"\x06region\x18\x05 \x01(\tR\x06region\"Z\n" +
 	"\x12ReadObjectResponse\x120\n" +
 	"\x06object\x18\x01 \x01(\v2\x18.runnel.v1.ObjectSummaryR\x06object\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\"\x1e\n" +
-	"\x1cDescribeBucketStorageRequest\"s\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\"h\n" +
+	"\x1cDescribeBucketStorageRequest\x12\x14\n" +
+	"\x05probe\x18\x01 \x01(\bR\x05probe\x12\x1a\n" +
+	"\blocation\x18\x02 \x01(\tR\blocation\x12\x16\n" +
+	"\x06marker\x18\x03 \x01(\tR\x06marker\"\xf2\x01\n" +
 	"\x1dDescribeBucketStorageResponse\x12\x1c\n" +
 	"\tdirectory\x18\x01 \x01(\tR\tdirectory\x12\x18\n" +
 	"\abuckets\x18\x02 \x01(\rR\abuckets\x12\x1a\n" +
-	"\bunshared\x18\x03 \x01(\bR\bunshared2\xad\x03\n" +
+	"\bunshared\x18\x03 \x01(\bR\bunshared\x12\x14\n" +
+	"\x05store\x18\x04 \x01(\tR\x05store\x12\x18\n" +
+	"\aexposed\x18\x05 \x01(\bR\aexposed\x123\n" +
+	"\bfeatures\x18\x06 \x03(\v2\x17.runnel.v1.StoreFeatureR\bfeatures\x12\x18\n" +
+	"\afailure\x18\a \x01(\tR\afailure\"<\n" +
+	"\fStoreFeature\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\alacking\x18\x02 \x01(\tR\alacking2\xad\x03\n" +
 	"\rBucketService\x12L\n" +
 	"\vListBuckets\x12\x1d.runnel.v1.ListBucketsRequest\x1a\x1e.runnel.v1.ListBucketsResponse\x12L\n" +
 	"\vListObjects\x12\x1d.runnel.v1.ListObjectsRequest\x1a\x1e.runnel.v1.ListObjectsResponse\x12I\n" +
@@ -857,7 +983,7 @@ func file_runnel_v1_bucket_proto_rawDescGZIP() []byte {
 	return file_runnel_v1_bucket_proto_rawDescData
 }
 
-var file_runnel_v1_bucket_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_runnel_v1_bucket_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_runnel_v1_bucket_proto_goTypes = []any{
 	(*ListBucketsRequest)(nil),            // 0: runnel.v1.ListBucketsRequest
 	(*ListBucketsResponse)(nil),           // 1: runnel.v1.ListBucketsResponse
@@ -871,29 +997,31 @@ var file_runnel_v1_bucket_proto_goTypes = []any{
 	(*ReadObjectResponse)(nil),            // 9: runnel.v1.ReadObjectResponse
 	(*DescribeBucketStorageRequest)(nil),  // 10: runnel.v1.DescribeBucketStorageRequest
 	(*DescribeBucketStorageResponse)(nil), // 11: runnel.v1.DescribeBucketStorageResponse
-	nil,                                   // 12: runnel.v1.StatObjectResponse.HeadersEntry
+	(*StoreFeature)(nil),                  // 12: runnel.v1.StoreFeature
+	nil,                                   // 13: runnel.v1.StatObjectResponse.HeadersEntry
 }
 var file_runnel_v1_bucket_proto_depIdxs = []int32{
 	2,  // 0: runnel.v1.ListBucketsResponse.buckets:type_name -> runnel.v1.BucketSummary
 	5,  // 1: runnel.v1.ListObjectsResponse.entries:type_name -> runnel.v1.ObjectSummary
 	5,  // 2: runnel.v1.StatObjectResponse.object:type_name -> runnel.v1.ObjectSummary
-	12, // 3: runnel.v1.StatObjectResponse.headers:type_name -> runnel.v1.StatObjectResponse.HeadersEntry
+	13, // 3: runnel.v1.StatObjectResponse.headers:type_name -> runnel.v1.StatObjectResponse.HeadersEntry
 	5,  // 4: runnel.v1.ReadObjectResponse.object:type_name -> runnel.v1.ObjectSummary
-	0,  // 5: runnel.v1.BucketService.ListBuckets:input_type -> runnel.v1.ListBucketsRequest
-	3,  // 6: runnel.v1.BucketService.ListObjects:input_type -> runnel.v1.ListObjectsRequest
-	6,  // 7: runnel.v1.BucketService.StatObject:input_type -> runnel.v1.StatObjectRequest
-	8,  // 8: runnel.v1.BucketService.ReadObject:input_type -> runnel.v1.ReadObjectRequest
-	10, // 9: runnel.v1.BucketService.DescribeBucketStorage:input_type -> runnel.v1.DescribeBucketStorageRequest
-	1,  // 10: runnel.v1.BucketService.ListBuckets:output_type -> runnel.v1.ListBucketsResponse
-	4,  // 11: runnel.v1.BucketService.ListObjects:output_type -> runnel.v1.ListObjectsResponse
-	7,  // 12: runnel.v1.BucketService.StatObject:output_type -> runnel.v1.StatObjectResponse
-	9,  // 13: runnel.v1.BucketService.ReadObject:output_type -> runnel.v1.ReadObjectResponse
-	11, // 14: runnel.v1.BucketService.DescribeBucketStorage:output_type -> runnel.v1.DescribeBucketStorageResponse
-	10, // [10:15] is the sub-list for method output_type
-	5,  // [5:10] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	12, // 5: runnel.v1.DescribeBucketStorageResponse.features:type_name -> runnel.v1.StoreFeature
+	0,  // 6: runnel.v1.BucketService.ListBuckets:input_type -> runnel.v1.ListBucketsRequest
+	3,  // 7: runnel.v1.BucketService.ListObjects:input_type -> runnel.v1.ListObjectsRequest
+	6,  // 8: runnel.v1.BucketService.StatObject:input_type -> runnel.v1.StatObjectRequest
+	8,  // 9: runnel.v1.BucketService.ReadObject:input_type -> runnel.v1.ReadObjectRequest
+	10, // 10: runnel.v1.BucketService.DescribeBucketStorage:input_type -> runnel.v1.DescribeBucketStorageRequest
+	1,  // 11: runnel.v1.BucketService.ListBuckets:output_type -> runnel.v1.ListBucketsResponse
+	4,  // 12: runnel.v1.BucketService.ListObjects:output_type -> runnel.v1.ListObjectsResponse
+	7,  // 13: runnel.v1.BucketService.StatObject:output_type -> runnel.v1.StatObjectResponse
+	9,  // 14: runnel.v1.BucketService.ReadObject:output_type -> runnel.v1.ReadObjectResponse
+	11, // 15: runnel.v1.BucketService.DescribeBucketStorage:output_type -> runnel.v1.DescribeBucketStorageResponse
+	11, // [11:16] is the sub-list for method output_type
+	6,  // [6:11] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_runnel_v1_bucket_proto_init() }
@@ -907,7 +1035,7 @@ func file_runnel_v1_bucket_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_bucket_proto_rawDesc), len(file_runnel_v1_bucket_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

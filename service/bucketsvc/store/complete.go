@@ -28,7 +28,7 @@ func (b *Bucket) Complete(ctx context.Context, key, id string, c Completion) (In
 	if err != nil {
 		o, failed := b.Open(key)
 		o.Close()
-		if failed != nil || o.UploadID != id || o.ETag != multipartETag(c.Parts) {
+		if failed != nil || o.UploadID != id || o.ETag != c.ETagOfObject() {
 			return Info{}, err
 		}
 		if err := b.store.syncPath(b.dir, folderOf(key)); err != nil {
@@ -45,11 +45,10 @@ func (b *Bucket) complete(ctx context.Context, key, id string, c Completion) (In
 	if err != nil {
 		return Info{}, err
 	}
-	parts, err := b.matchParts(u, c.Parts)
-	if err != nil {
-		return Info{}, err
-	}
-	info, err := describeParts(u, parts, c)
+	info, parts, err := c.Describe(u, func(number int) (part Part, err error) {
+		err = b.withPart(u, number, func(p Part, _ *os.File) error { part = p; return nil })
+		return part, err
+	})
 	if err = cmp.Or(err, b.precheck(key, c.Condition), b.store.checkSpace(info.Size)); err != nil {
 		return Info{}, err
 	}
@@ -72,38 +71,38 @@ func (b *Bucket) complete(ctx context.Context, key, id string, c Completion) (In
 	return b.publish(ctx, t, info, c.Condition)
 }
 
-// matchParts returns the stored parts that a client lists.
-func (b *Bucket) matchParts(u Upload, listed []Part) (parts []Part, err error) {
-	for i := 1; i < len(listed); i++ {
-		if listed[i].Number <= listed[i-1].Number {
-			return nil, ErrPartOrder
+// Describe verifies c, and returns the object that it makes of an upload, and the stored parts that it lists.
+// stored returns the part with a number, or the zero Part if there is none.
+func (c Completion) Describe(u Upload, stored func(number int) (Part, error)) (info Info, parts []Part, err error) {
+	for i := 1; i < len(c.Parts); i++ {
+		if c.Parts[i].Number <= c.Parts[i-1].Number {
+			return info, nil, ErrPartOrder
 		}
 	}
-	for i, want := range listed {
-		err := b.withPart(u, want.Number, func(p Part, _ *os.File) error {
-			switch {
-			case p.ETag != want.ETag, want.Checksum != "" && want.Checksum != p.Checksum:
-				return invalidPart(p.Number)
-			case p.Size < minPartSize && i < len(listed)-1:
-				return fmt.Errorf("%w (part %d has %d bytes)", ErrPartTooSmall, p.Number, p.Size)
-			}
+	for i, want := range c.Parts {
+		switch p, err := stored(want.Number); {
+		case err != nil:
+			return info, nil, err
+		case p.ETag == "", p.ETag != want.ETag, want.Checksum != "" && want.Checksum != p.Checksum:
+			return info, nil, invalidPart(want.Number)
+		case p.Size < minPartSize && i < len(c.Parts)-1:
+			return info, nil, fmt.Errorf("%w (part %d has %d bytes)", ErrPartTooSmall, p.Number, p.Size)
+		default:
 			parts = append(parts, p)
-			return nil
-		})
-		if err != nil {
-			return nil, err
 		}
 	}
-	return parts, nil
+	info, err = describeParts(u, parts, c)
+	return info, parts, err
 }
 
-func multipartETag(parts []Part) string {
+// ETagOfObject returns the ETag of the object that consists of c.Parts.
+func (c Completion) ETagOfObject() string {
 	h := md5.New()
-	for _, p := range parts {
+	for _, p := range c.Parts {
 		sum, _ := hex.DecodeString(p.ETag) // a malformed ETag gives a result that matches nothing
 		h.Write(sum)
 	}
-	return fmt.Sprintf("%x-%d", h.Sum(nil), len(parts))
+	return fmt.Sprintf("%x-%d", h.Sum(nil), len(c.Parts))
 }
 
 // describeParts returns the object that parts make, and verifies what c expects of it.
@@ -111,7 +110,7 @@ func describeParts(u Upload, parts []Part, c Completion) (Info, error) {
 	if u.Algorithm == "" && c.Algorithm != "" { // the parts may have been sent with that checksum anyway
 		u.Algorithm, u.FullObject = c.Algorithm, !strings.Contains(c.Checksum, "-")
 	}
-	info := Info{Key: u.Key, Attributes: u.Attributes, UploadID: u.ID, Digest: Digest{ETag: multipartETag(parts), Algorithm: u.Algorithm}}
+	info := Info{Key: u.Key, Attributes: u.Attributes, UploadID: u.ID, Digest: Digest{ETag: c.ETagOfObject(), Algorithm: u.Algorithm}}
 	sums := make([]checksum.Part, len(parts))
 	for i, p := range parts {
 		if u.Algorithm != "" && p.Algorithm != u.Algorithm {

@@ -31,6 +31,8 @@ type Claim struct {
 	Region    string            `json:"region,omitempty"`
 	Tags      map[string]string `json:"tags,omitempty"`
 	Settings  Settings          `json:"settings,omitempty"` // only from format version 6 on
+	// Store is the place in an object store where the bucket is served, or "". It needs format version 7.
+	Store string `json:"store,omitempty"`
 
 	revision uint32 // of the document that was read
 }

@@ -41,6 +41,15 @@ type Lake struct {
 	// Open opens a bucket, and fails unless the account may use it.
 	Open   func(ctx context.Context, account, bucket string) (Bucket, error)
 	Logger *slog.Logger // gets the causes that users must not see
+	// Results is nil unless the cluster serves buckets from an object store.
+	Results Results
+}
+
+// Results keeps the results of queries for a day, outside all buckets. It checks no permissions.
+type Results interface {
+	PutResult(ctx context.Context, name string, content *io.SectionReader) error
+	// OpenResult reads from an offset before the result's end.
+	OpenResult(ctx context.Context, name string, offset int64) (io.ReadCloser, error)
 }
 
 // For returns the view of a caller, which must be closed. The ARN of a bucket names no account, so

@@ -43,8 +43,9 @@ func New(std cli.Stdio, version string) *cobra.Command {
 that was acknowledged before the command started. Puts and reads continue. For a moment, while the Raft groups are
 pinned, streams cannot be created, deleted or resharded, and their retention cannot change.
 
-Tables, custom metrics and bucket definitions are included. Objects in buckets are not: they are plain files in the
-delivery directory, which you must copy separately. The command prints a warning if there are such buckets.
+Tables, custom metrics and bucket definitions are included. Objects in buckets are not: you must copy their directory
+or object store separately, and the command prints a warning about them. It refuses a DEST in the buckets that the
+cluster serves from an object store.
 
 Backups are incremental: data in earlier backups of the same cluster in DEST is not written again. An interrupted
 backup cannot be restored, but the next backup reuses its files.
@@ -60,6 +61,9 @@ CLI.`,
 	}
 	r.Bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		to, err := location.Open(ctx, args[0])
+		if err == nil {
+			err = refuseServed(ctx, c, args[0], to)
+		}
 		if err != nil {
 			return err
 		}
@@ -111,7 +115,7 @@ func pace(bytesPerSecond int64) func(ctx context.Context, bytes int) error {
 }
 
 // objectsWarning returns a warning about the objects that a backup of the cluster leaves out, or ""
-// if the cluster has no buckets in a directory. It also warns if the backup itself is in a bucket.
+// if the cluster serves no buckets. It also warns if the backup itself is in a bucket.
 func objectsWarning(ctx context.Context, c *client.Client, to backup.Place) string {
 	const advice = `separately, for example with "cp -a"; see docs/backup.md.`
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
@@ -121,6 +125,8 @@ func objectsWarning(ctx context.Context, c *client.Client, to backup.Place) stri
 	switch {
 	case err != nil: // an older node or a narrow policy must not fail a backup that is complete
 		return "Objects in buckets are not in this backup. If the cluster has any, copy its delivery directory " + advice
+	case storage.GetStore() != "":
+		return "Objects in buckets are not in this backup. They are in the object store (" + storage.GetStore() + "); use its own backups."
 	case storage.GetUnshared():
 		return "Objects in buckets are not in this backup. If the cluster has any, copy each node's delivery directory " + advice
 	case local && setup.Exposes(storage.GetDirectory(), string(dir)):

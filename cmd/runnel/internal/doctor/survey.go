@@ -96,7 +96,7 @@ func Running(ctx context.Context, c *client.Client, alone string) []Finding {
 	case err != nil && stream.CodeOf(err) != stream.CodeInvalidArgument:
 		return unreachable(err)
 	case s.Diagnosis != nil && len(s.undiagnosed()) == 0:
-		return append(s.findings(), s.unkeptPromises(ctx, c)...)
+		return slices.Concat(s.findings(), s.unkeptPromises(ctx, c), s.bucketStorage(ctx, c))
 	}
 	all := Cluster(ctx, c, alone, time.Now)
 	for _, f := range s.findings() {

@@ -54,7 +54,7 @@ func (e *Expirer) sweepDue(ctx context.Context) (failures error) {
 		if c.Settings[bucketclaim.ExpiryCluster] != restorehold.Cluster(env) || now.Before(e.swept[name].next) {
 			continue
 		}
-		switch err := e.sweep(ctx, name, document, now); {
+		switch err := e.sweep(ctx, c.Account, name, document, now); {
 		case err == nil, errors.Is(err, store.ErrNoBucket):
 			e.swept[name] = lastSweep{document, now.Truncate(day).Add(day)}
 		case !errors.Is(err, errSuperseded):
@@ -65,16 +65,16 @@ func (e *Expirer) sweepDue(ctx context.Context) (failures error) {
 	return failures
 }
 
-func (e *Expirer) sweep(ctx context.Context, name, document string, now time.Time) error {
-	rules, err := Parse(document)
-	if err != nil {
-		return err
-	}
-	b, err := e.Buckets.Store.Bucket(name)
+func (e *Expirer) sweep(ctx context.Context, account, name, document string, now time.Time) error {
+	b, err := e.Buckets.Open(ctx, account, name)
 	if err != nil {
 		return err
 	}
 	defer b.Close()
+	rules, err := Parse(document, b.HasVersions())
+	if err != nil {
+		return err
+	}
 	s := sweep{bucket: b, rules: rules, now: now, confirm: func() error {
 		c, err := bucketclaim.Get(ctx, e.Buckets.Env.Broker, name)
 		if err == nil && c.Settings[bucketclaim.Lifecycle] != document {
@@ -82,6 +82,9 @@ func (e *Expirer) sweep(ctx context.Context, name, document string, now time.Tim
 		}
 		return err
 	}}
+	if b.HasVersions() {
+		s.versions = b.Remote
+	}
 	if err = s.run(ctx); s.deleted > 0 {
 		e.Buckets.Env.Logger.Info("deleted expired objects", "bucket", name, "objects", s.deleted)
 	}

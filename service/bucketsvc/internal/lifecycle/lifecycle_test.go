@@ -8,14 +8,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
 
 const afterOneDay = "<Expiration><Days>1</Days></Expiration>"
 
 func parseRule(members string) (Rules, error) {
-	return Parse("<LifecycleConfiguration><Rule><Status>Enabled</Status>" + members + "</Rule>" +
-		"<Rule><ID>off</ID><Status>Disabled</Status><Filter/>" + afterOneDay + "</Rule></LifecycleConfiguration>")
+	return Parse("<LifecycleConfiguration><Rule><Status>Enabled</Status>"+members+"</Rule>"+
+		"<Rule><ID>off</ID><Status>Disabled</Status><Filter/>"+afterOneDay+"</Rule></LifecycleConfiguration>", true)
 }
 
 func TestRules(t *testing.T) {
@@ -80,7 +81,7 @@ func TestSweep(t *testing.T) {
 	aborting, err := parseRule("<Prefix>tmp/</Prefix><AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload>")
 	must(err)
 
-	s := sweep{bucket: b, rules: slices.Concat(expiring, aborting), now: time.Now().Add(3 * day), confirm: func() error { return errSuperseded }}
+	s := sweep{bucket: backend.Directory{Bucket: b}, rules: slices.Concat(expiring, aborting), now: time.Now().Add(3 * day), confirm: func() error { return errSuperseded }}
 	if err := s.run(ctx); !errors.Is(err, errSuperseded) || s.deleted != 0 {
 		t.Fatalf("superseded rules deleted %d objects; error %v", s.deleted, err)
 	}

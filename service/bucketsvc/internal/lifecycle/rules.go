@@ -1,5 +1,5 @@
-// Package lifecycle deletes the objects and unfinished uploads that a bucket's lifecycle rules expire.
-// The other actions of a rule have nothing to do, because an object has one version and one kind of storage.
+// Package lifecycle deletes the objects, versions and unfinished uploads that a bucket's lifecycle rules expire.
+// It ignores transitions between storage classes.
 package lifecycle
 
 import (
@@ -27,10 +27,12 @@ type rule struct {
 	Prefix     *string // the form that preceded Filter
 	Filter     *filter
 	Expiration struct {
-		Days int
-		Date *time.Time
+		Days                      int
+		Date                      *time.Time
+		ExpiredObjectDeleteMarker bool
 	}
-	AbortDays int `xml:"AbortIncompleteMultipartUpload>DaysAfterInitiation"`
+	Noncurrent struct{ NoncurrentDays, NewerNoncurrentVersions int } `xml:"NoncurrentVersionExpiration"`
+	AbortDays  int                                                   `xml:"AbortIncompleteMultipartUpload>DaysAfterInitiation"`
 
 	scope filter // from Prefix, Filter or Filter.And
 }
@@ -44,7 +46,8 @@ type filter struct {
 }
 
 // Parse reads a document whose elements and values the S3 API has validated, and checks their combinations.
-func Parse(document string) (rules Rules, err error) {
+// hasVersions says whether the bucket can have noncurrent versions.
+func Parse(document string, hasVersions bool) (rules Rules, err error) {
 	var all struct {
 		Rules []rule `xml:"Rule"`
 	}
@@ -60,7 +63,7 @@ func Parse(document string) (rules Rules, err error) {
 			return nil, fmt.Errorf("two rules have the ID %q", r.ID)
 		}
 		ids[r.ID] = true
-		if r.Status == "Enabled" && (r.expiresObjects() || r.AbortDays > 0) {
+		if r.Status == "Enabled" && (r.expiresObjects() || r.AbortDays > 0 || hasVersions && r.expiresVersions()) {
 			rules = append(rules, r)
 		}
 	}
@@ -99,10 +102,12 @@ func (r *rule) expiresObjects() bool { return r.Expiration.Days > 0 || r.Expirat
 func (f *filter) testsContent() bool { return len(f.Tags) > 0 || f.Larger != nil || f.Smaller != nil }
 
 // Prefixes returns the key prefixes below which objects can expire. None begins with another.
-func (rules Rules) Prefixes() (roots []string) {
+func (rules Rules) Prefixes() []string { return rules.prefixes((*rule).expiresObjects) }
+
+func (rules Rules) prefixes(selected func(*rule) bool) (roots []string) {
 	var all []string
 	for _, r := range rules {
-		if r.expiresObjects() {
+		if selected(&r) {
 			all = append(all, r.scope.Prefix)
 		}
 	}
@@ -122,9 +127,13 @@ func elapsed(since time.Time, days int, now time.Time) bool {
 
 // due tests everything except tags, which a listing does not have.
 func (r *rule) due(o *store.Info, now time.Time) bool {
-	f, date := &r.scope, r.Expiration.Date
-	selected := strings.HasPrefix(o.Key, f.Prefix) && (f.Larger == nil || o.Size > *f.Larger) && (f.Smaller == nil || o.Size < *f.Smaller)
-	return selected && (elapsed(o.Modified, r.Expiration.Days, now) || date != nil && !now.Before(*date))
+	date := r.Expiration.Date
+	return r.scope.selects(o) && (elapsed(o.Modified, r.Expiration.Days, now) || date != nil && !now.Before(*date))
+}
+
+// selects tests the key and the size.
+func (f *filter) selects(o *store.Info) bool {
+	return strings.HasPrefix(o.Key, f.Prefix) && (f.Larger == nil || o.Size > *f.Larger) && (f.Smaller == nil || o.Size < *f.Smaller)
 }
 
 func (f *filter) matchesTags(tags map[string]string) bool {

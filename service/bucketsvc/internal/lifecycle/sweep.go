@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/s3store"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
 
@@ -18,9 +20,10 @@ const (
 
 // sweep applies rules to a bucket once. It is safe to repeat, also on two nodes at once.
 type sweep struct {
-	bucket *store.Bucket
-	rules  Rules
-	now    time.Time
+	bucket   backend.Bucket
+	versions *s3store.Bucket // the same bucket, or nil if it cannot have versions
+	rules    Rules
+	now      time.Time
 	// confirm precedes each batch of deletions, and fails if the rules may no longer be the bucket's.
 	confirm func() error
 
@@ -32,6 +35,13 @@ func (s *sweep) run(ctx context.Context) error {
 	for _, prefix := range s.rules.Prefixes() {
 		if err := s.expireBelow(ctx, prefix); err != nil {
 			return err
+		}
+	}
+	if s.versions != nil {
+		for _, prefix := range s.rules.VersionPrefixes() {
+			if err := s.expireVersions(ctx, prefix); err != nil {
+				return err
+			}
 		}
 	}
 	return errors.Join(s.abortUploads(ctx), s.failure)

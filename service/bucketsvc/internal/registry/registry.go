@@ -2,7 +2,8 @@
 //
 // A bucket exists if it was created, which the replicated metadata records, or if it has a directory,
 // which delivery or a user may have made. It belongs to the account that has claimed it, or else to the
-// cluster's own account. As in delivery, owners are enforced only in strict mode.
+// cluster's own account. As in delivery, owners are enforced only in strict mode. remote.go has the stricter
+// rule for buckets in an object store.
 package registry
 
 import (
@@ -19,6 +20,8 @@ import (
 
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/s3store"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 	"github.com/runnel-io/runnel/service/deliverysvc"
 	"github.com/runnel-io/runnel/service/internal/bucketclaim"
@@ -31,6 +34,7 @@ var (
 	ErrName      = errors.New("a bucket name has 3 to 63 lower-case letters, digits, hyphens and single dots, begins and ends with a letter or digit, and is not an IP address")
 	ErrForeign   = errors.New("access denied: the bucket belongs to another account")
 	ErrTaken     = errors.New("the requested bucket name is not available: another account uses it")
+	ErrReserved  = errors.New("the requested bucket name is not available: it is reserved in the object store")
 	ErrOwned     = errors.New("your previous request to create the named bucket succeeded and you already own it")
 )
 
@@ -42,7 +46,8 @@ var validName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
 type Registry struct {
 	Env      *service.Env
 	Delivery *deliverysvc.Service
-	Store    *store.Store // nil unless the buckets are in a directory
+	Store    *store.Store   // nil unless the buckets are in a directory
+	Remote   *s3store.Store // nil unless they are served from an object store
 }
 
 // Definition describes a bucket.
@@ -56,11 +61,17 @@ type Definition struct {
 
 // Bucket is an open bucket.
 type Bucket struct {
-	*store.Bucket
+	backend.Bucket
 	Definition
+	// Exactly one of these is set. Each is the same bucket as Bucket.
+	Directory *store.Bucket
+	Remote    *s3store.Bucket
 
 	wasCreated bool // when it was opened
 }
+
+// HasVersions reports whether objects of b can have versions other than "null".
+func (b *Bucket) HasVersions() bool { return b.Remote != nil && b.Remote.IsReal() }
 
 // Served returns an error that wraps ErrNotServed if this node has no buckets to serve, and one with
 // stream.CodeUnavailable while the other nodes may not see the same buckets.
@@ -68,12 +79,14 @@ func (r *Registry) Served(ctx context.Context) error {
 	switch place := r.Delivery.BucketPlace(); {
 	case place.Exposes != "":
 		return fmt.Errorf("%w: their directory contains the node's %s. Give --delivery-to a directory of its own", ErrNotServed, place.Exposes)
+	case r.Remote != nil:
 	case place.Remote != "":
-		return fmt.Errorf("%w: they are in the object store that --delivery-to names (%s). Point your client at that store, for example with AWS_ENDPOINT_URL_S3", ErrNotServed, place.Remote)
+		return fmt.Errorf("%w: they are in the object store that --delivery-to names (%s). Point your client at that store, for example with AWS_ENDPOINT_URL_S3, "+
+			"or start the nodes with --serve-buckets if it is an S3 store", ErrNotServed, place.Remote)
 	case r.Store == nil:
 		return fmt.Errorf("%w: the node has no delivery directory", ErrNotServed)
 	case r.Delivery.BucketsUnshared():
-		return fmt.Errorf("%w: each node of this cluster has its own directory, and objects are not replicated. Start all nodes with --delivery-to set to a shared directory, or use an object store", ErrNotServed)
+		return fmt.Errorf("%w: each node of this cluster has its own directory, and objects are not replicated. Start all nodes with --delivery-to set to a shared directory, or to an s3:// store together with --serve-buckets", ErrNotServed)
 	}
 	return r.Delivery.AwaitSharedBuckets(ctx)
 }
@@ -103,6 +116,9 @@ func (r *Registry) Open(ctx context.Context, account, name string) (*Bucket, err
 	if err := r.Served(ctx); err != nil {
 		return nil, err
 	}
+	if r.Remote != nil {
+		return r.openRemote(ctx, account, name)
+	}
 	// The directory is opened before its owner is read. If the name changes hands in between, the
 	// directory is the removed one, which is empty and rejects writes.
 	b, err := r.Store.Bucket(name)
@@ -117,18 +133,34 @@ func (r *Registry) Open(ctx context.Context, account, name string) (*Bucket, err
 		b.Close()
 		return nil, err
 	}
-	return &Bucket{b, r.define(name, c), c.Created()}, nil
+	return &Bucket{Bucket: backend.Directory{Bucket: b}, Definition: r.define(name, c), Directory: b, wasCreated: c.Created()}, nil
 }
 
-// OpenRemote opens a bucket in the external object store for an account.
-func (r *Registry) OpenRemote(ctx context.Context, account, name string) (destination.Archive, error) {
+// OpenUnchecked opens a bucket for the node's own work. It checks neither the owner nor that the bucket is served.
+func (r *Registry) OpenUnchecked(name string) (backend.Bucket, error) {
+	if r.Remote != nil {
+		return r.Remote.Bucket(name), nil
+	}
+	if r.Store == nil {
+		return nil, store.ErrNoBucket
+	}
+	b, err := r.Store.Bucket(name)
+	return backend.Directory{Bucket: b}, err
+}
+
+// OpenArchive opens a bucket of any object store for an account, as delivery uses it.
+func (r *Registry) OpenArchive(ctx context.Context, account, name string) (destination.Archive, error) {
 	if strings.Trim(name, ".") == "" || strings.Contains(name, "/") { // in a URL's path, it would select another bucket
 		return nil, store.ErrNoBucket
 	}
 	if err := r.Delivery.AwaitSharedBuckets(ctx); err != nil {
 		return nil, err
 	}
-	if _, err := r.claimFor(ctx, account, name); err != nil {
+	check := r.claimFor
+	if r.Remote != nil {
+		check = r.servedClaim
+	}
+	if _, err := check(ctx, account, name); err != nil {
 		return nil, err
 	}
 	return r.Delivery.Archive(name)
@@ -161,16 +193,18 @@ func (r *Registry) List(ctx context.Context, account string) ([]Definition, erro
 	if err != nil {
 		return nil, err
 	}
-	dirs, err := r.Store.Buckets()
-	if err != nil {
-		return nil, err
-	}
 	times := map[string]time.Time{}
-	for _, dir := range dirs {
-		times[dir.Name] = dir.Modified
+	if r.Remote == nil {
+		dirs, err := r.Store.Buckets()
+		if err != nil {
+			return nil, err
+		}
+		for _, dir := range dirs {
+			times[dir.Name] = dir.Modified
+		}
 	}
 	for name, c := range claims {
-		if c.Created() {
+		if r.exists(name, c) {
 			times[name] = time.UnixMilli(c.CreatedMs)
 		}
 	}
@@ -185,7 +219,7 @@ func (r *Registry) List(ctx context.Context, account string) ([]Definition, erro
 	return all, nil
 }
 
-// Create creates a bucket. It adopts one that the account has only delivered to so far.
+// Create creates a bucket. In a directory, it adopts one that the account has only delivered to so far.
 func (r *Registry) Create(ctx context.Context, d Definition) error {
 	if err := r.Served(ctx); err != nil {
 		return err
@@ -193,46 +227,63 @@ func (r *Registry) Create(ctx context.Context, d Definition) error {
 	if _, err := netip.ParseAddr(d.Name); err == nil || !validName.MatchString(d.Name) || strings.Contains(d.Name, "..") {
 		return ErrName
 	}
+	if r.Remote != nil {
+		return r.createRemote(ctx, d)
+	}
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	return r.Store.CreateBucket(ctx, d.Name, retrying(ctx, func() error {
-		c, err := bucketclaim.Get(ctx, r.Env.Broker, d.Name)
-		if err == nil {
-			err = r.checkAvailable(ctx, d, c)
-		}
-		if err == nil {
-			err = r.Env.Broker.CheckRegion(stream.Realm{Account: d.Account, Region: d.Region})
-		}
+		c, err := r.newClaim(ctx, d)
 		if err != nil {
 			return err
 		}
-		c.TakeOver(d.Account)
-		c.Region, c.CreatedMs = d.Region, r.Env.Now().UnixMilli()
-		if len(d.Tags) > 0 {
-			c.Tags = d.Tags
-		}
-		if c.Settings == nil {
-			c.Settings = bucketclaim.Settings{}
-		}
-		maps.Copy(c.Settings, d.Settings)
 		return bucketclaim.Set(ctx, r.Env.Broker, d.Name, c)
 	}))
+}
+
+// exists reports whether the claim c alone makes a bucket exist.
+func (r *Registry) exists(name string, c bucketclaim.Claim) bool {
+	return c.Created() && (r.Remote == nil || r.serves(name, c))
+}
+
+// newClaim returns the claim that creates d, or an error if d's account cannot create it.
+func (r *Registry) newClaim(ctx context.Context, d Definition) (bucketclaim.Claim, error) {
+	c, err := bucketclaim.Get(ctx, r.Env.Broker, d.Name)
+	if err == nil {
+		err = r.checkAvailable(ctx, d, c)
+	}
+	if err == nil {
+		err = r.Env.Broker.CheckRegion(stream.Realm{Account: d.Account, Region: d.Region})
+	}
+	if err != nil {
+		return c, err
+	}
+	c.TakeOver(d.Account)
+	c.Region, c.CreatedMs = d.Region, r.Env.Now().UnixMilli()
+	if len(d.Tags) > 0 {
+		c.Tags = d.Tags
+	}
+	if c.Settings == nil {
+		c.Settings = bucketclaim.Settings{}
+	}
+	maps.Copy(c.Settings, d.Settings)
+	return c, nil
 }
 
 // checkAvailable returns an error unless d's account can create the bucket, whose claim is c. The rule
 // is delivery's: a name is free if the bucket is empty and no other account delivers to it.
 func (r *Registry) checkAvailable(ctx context.Context, d Definition, c bucketclaim.Claim) error {
 	switch {
-	case c.Created() && c.Account == d.Account:
+	case r.exists(d.Name, c) && c.Account == d.Account:
 		return ErrOwned
-	case c.Created():
-		return ErrTaken
 	case c.Account == d.Account:
 		return nil
+	case c.Created():
+		return ErrTaken
 	case !r.Env.Strict:
 	case slices.ContainsFunc(r.Delivery.BucketUsers(d.Name), func(user string) bool { return user != d.Account }):
 		return ErrTaken
-	case r.define(d.Name, c).Account != d.Account:
+	case r.Remote == nil && r.define(d.Name, c).Account != d.Account:
 		if used, err := r.Store.InUse(d.Name); used || err != nil {
 			return cmp.Or(err, ErrTaken)
 		}
@@ -242,9 +293,12 @@ func (r *Registry) checkAvailable(ctx context.Context, d Definition, c bucketcla
 
 // Delete deletes an empty bucket.
 func (r *Registry) Delete(ctx context.Context, b *Bucket) error {
+	if b.Remote != nil {
+		return r.deleteRemote(ctx, b)
+	}
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	return b.Remove(ctx, retrying(ctx, func() error {
+	return b.Directory.Remove(ctx, retrying(ctx, func() error {
 		c, err := r.claimFor(ctx, b.Account, b.Name)
 		if err != nil || (c.Created() || len(c.Settings) > 0) && b.Name != strings.ToLower(b.Name) { // the claim is another directory's
 			return err

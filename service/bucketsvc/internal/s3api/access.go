@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/runnel-io/runnel/auth/policy"
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
 	"github.com/runnel-io/runnel/service/internal/bucketclaim"
 	"github.com/runnel-io/runnel/service/internal/fanout"
 )
@@ -159,9 +160,13 @@ func (c *call) putACL() error {
 }
 
 // onObject returns a handler that calls serve if the request's object exists.
-func onObject(serve func(*call) error) func(*call) error {
+func onObject(versionAction string, serve func(*call) error) func(*call) error {
 	return func(c *call) error {
-		o, err := c.bucket.Open(c.key)
+		ref, err := c.object(versionAction)
+		if err != nil {
+			return err
+		}
+		o, err := c.bucket.Open(c.ctx, ref, backend.Hint{})
 		if err != nil {
 			return err
 		}

@@ -62,6 +62,8 @@ type call struct {
 	header http.Header // includes those that a presigned URL has in its query
 	bucket *registry.Bucket
 	key    string
+	// newVersion is set by the work of replyAfter. It is sent unless the response has begun by then.
+	newVersion string
 }
 
 // Services returns the API. An unsigned request for "/" is not taken for ListBuckets, because health
@@ -97,7 +99,9 @@ func (a *API) bind(op operation) awsapi.Operation {
 	if bound.Action == "s3:PutObject" || strings.HasPrefix(bound.Action, "s3:ListBucket") || slices.Contains(known.headers, "acl") {
 		bound.Resource = func(r *awsapi.Request) (string, error) {
 			if a.Buckets.Env.Strict {
-				a.addConditions(r, known)
+				if err := a.addConditions(r, known); err != nil {
+					return "", translate(err)
+				}
 			}
 			return resource(r)
 		}
@@ -217,7 +221,7 @@ func (o options) read(r *http.Request) (url.Values, http.Header, error) {
 			return nil, nil, err
 		}
 	}
-	return query, header, checkVersion(query.Get("versionId"))
+	return query, header, nil
 }
 
 func (o options) checkHeader(name, value string) error {
@@ -233,16 +237,6 @@ func (o options) checkHeader(name, value string) error {
 	}
 	if served := servedValues[short]; served != nil && !slices.Contains(served, value) {
 		return notImplemented("the value %.100q of the header %s; use %s", value, name, served[0])
-	}
-	return nil
-}
-
-// nullVersion is the version of every object in a bucket without versioning.
-const nullVersion = "null"
-
-func checkVersion(id string) error {
-	if id != "" && id != nullVersion {
-		return invalid("Invalid version id specified: Runnel keeps no earlier versions, so the only version is %q.", nullVersion)
 	}
 	return nil
 }

@@ -10,7 +10,9 @@ import (
 	"syscall"
 
 	"github.com/runnel-io/runnel/api/awsapi"
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/registry"
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/s3store"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -49,6 +51,14 @@ var errorCodes = []struct {
 	{store.ErrPartOrder, http.StatusBadRequest, "InvalidPartOrder"},
 	{store.ErrPartTooSmall, http.StatusBadRequest, "EntityTooSmall"},
 	{store.ErrUploadLimit, http.StatusBadRequest, "InvalidRequest"},
+	{backend.ErrNoPart, http.StatusRequestedRangeNotSatisfiable, "InvalidPartNumber"},
+	{backend.ErrNoVersion, http.StatusNotFound, "NoSuchVersion"},
+	{backend.ErrDeleteMarker, http.StatusMethodNotAllowed, "MethodNotAllowed"},
+	{backend.ErrNoLength, http.StatusLengthRequired, "MissingContentLength"},
+	{backend.ErrConflict, http.StatusConflict, "ConditionalRequestConflict"},
+	{backend.ErrUnsupported, http.StatusNotImplemented, "NotImplemented"},
+	{s3store.ErrExists, http.StatusConflict, "BucketAlreadyExists"},
+	{registry.ErrReserved, http.StatusConflict, "BucketAlreadyExists"},
 	{registry.ErrNotServed, http.StatusNotImplemented, "NotImplemented"},
 	{registry.ErrName, http.StatusBadRequest, "InvalidBucketName"},
 	{registry.ErrForeign, http.StatusForbidden, "AccessDenied"},

@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/checksum"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
@@ -183,16 +184,13 @@ func checkRead(header http.Header, prefix string, o *store.Info) (notModified bo
 	return asked && same, nil
 }
 
-// span is a range of an object's bytes.
-type span struct{ offset, length int64 }
-
 // parseRange clips a Range header to an object. ok is false for anything but one well-formed range,
 // which S3 ignores. A range that cannot be satisfied has no length.
-func parseRange(header string, size int64) (s span, ok bool) {
+func parseRange(header string, size int64) (s backend.Span, ok bool) {
 	spec, isBytes := strings.CutPrefix(header, "bytes=")
 	from, to, isRange := strings.Cut(spec, "-")
 	if !isBytes || !isRange || from+to == "" || strings.Trim(from+to, "0123456789") != "" {
-		return span{}, false
+		return backend.Span{}, false
 	}
 	first, _ := strconv.ParseInt(from, 10, 64) // a number that is too large gives the largest
 	last, _ := strconv.ParseInt(to, 10, 64)
@@ -202,12 +200,12 @@ func parseRange(header string, size int64) (s span, ok bool) {
 	case to == "":
 		last = size
 	case last < first:
-		return span{}, false
+		return backend.Span{}, false
 	}
 	if first >= size {
-		return span{}, true
+		return backend.Span{}, true
 	}
-	return span{first, min(last, size-1) - first + 1}, true
+	return backend.Span{Offset: first, Length: min(last, size-1) - first + 1}, true
 }
 
 // count returns a query parameter that is a number from 0, or otherwise if it is missing.

@@ -52,20 +52,28 @@ func (l *listing) commonPrefix(prefix string) element {
 	return group("CommonPrefixes", text("Prefix", l.encode(prefix)))
 }
 
+func (l *listing) writePrefixes(w *bufio.Writer, prefixes []string) {
+	for _, prefix := range prefixes {
+		e := l.commonPrefix(prefix)
+		e.write(w)
+	}
+}
+
+func (l *listing) entry(name string, o *store.Info) element {
+	return group(name, text("Key", l.encode(o.Key)), timestamp("LastModified", o.Modified), text("ETag", quote(o.ETag)),
+		optional("ChecksumAlgorithm", o.Algorithm), optional("ChecksumType", checksumType(o.Digest)), number("Size", o.Size), storageClass(o.Headers))
+}
+
 // replyPage completes result with a page. Each object is an element like entry, with further members.
 func (c *call) replyPage(l *listing, page store.Page, result, entry element) error {
 	result.add(text("Name", c.bucket.Name), number("MaxKeys", l.Limit), boolean("IsTruncated", page.Next != ""))
 	result.rest = func(w *bufio.Writer) {
 		for _, o := range page.Objects {
-			e := group(entry.name, text("Key", l.encode(o.Key)), timestamp("LastModified", o.Modified), text("ETag", quote(o.ETag)),
-				optional("ChecksumAlgorithm", o.Algorithm), optional("ChecksumType", checksumType(o.Digest)), number("Size", o.Size), storageClass(o.Headers))
+			e := l.entry(entry.name, &o)
 			e.add(entry.members...)
 			e.write(w)
 		}
-		for _, prefix := range page.Prefixes {
-			e := l.commonPrefix(prefix)
-			e.write(w)
-		}
+		l.writePrefixes(w, page.Prefixes)
 	}
 	return c.reply(result)
 }
@@ -108,26 +116,6 @@ func (c *call) listObjectsV2() error {
 		entry.add(account("Owner", c.bucket.Account))
 	}
 	return c.replyPage(l, page, result, entry)
-}
-
-func (c *call) listVersions() error {
-	l, err := c.listing("max-keys", "key-marker")
-	if err != nil {
-		return err
-	}
-	version := c.query.Get("version-id-marker")
-	if err := checkVersion(version); err != nil {
-		return err
-	}
-	page, err := c.bucket.List(c.ctx, l.Query)
-	if err != nil {
-		return err
-	}
-	result := l.root("ListVersionsResult", text("KeyMarker", l.encode(l.After)), text("VersionIdMarker", version))
-	if page.Next != "" {
-		result.add(text("NextKeyMarker", l.encode(page.Next)), text("NextVersionIdMarker", nullVersion))
-	}
-	return c.replyPage(l, page, result, group("Version", text("VersionId", nullVersion), boolean("IsLatest", true), account("Owner", c.bucket.Account)))
 }
 
 // encodeToken returns a continuation token. It needs no signature, because start-after can say the same.

@@ -53,7 +53,9 @@ func (c *call) createUpload() (err error) {
 	return c.reply(group("InitiateMultipartUploadResult", text("Bucket", c.bucket.Name), text("Key", c.key), text("UploadId", u.ID)))
 }
 
-func (c *call) upload() (store.Upload, error) { return c.bucket.Upload(c.key, c.query.Get("uploadId")) }
+func (c *call) upload() (store.Upload, error) {
+	return c.bucket.Upload(c.ctx, c.key, c.query.Get("uploadId"))
+}
 
 func (c *call) partNumber() (int, error) {
 	n, err := strconv.Atoi(c.query.Get("partNumber"))
@@ -153,6 +155,7 @@ func (c *call) completeUpload() error {
 	}
 	return c.replyAfter(func() (element, error) {
 		o, err := c.bucket.Complete(c.ctx, c.key, c.query.Get("uploadId"), want)
+		c.newVersion = o.Version
 		return group("CompleteMultipartUploadResult", text("Location", location.String()), text("Bucket", c.bucket.Name), text("Key", c.key),
 			text("ETag", quote(o.ETag)), checksumElement(o.Digest), optional("ChecksumType", checksumType(o.Digest))), err
 	})
@@ -180,7 +183,7 @@ func (c *call) listParts() error {
 	if err := cmp.Or(err1, err2, err3); err != nil {
 		return err
 	}
-	parts, more, err := c.bucket.Parts(u, after, min(limit, maxPage))
+	parts, more, err := c.bucket.Parts(c.ctx, u, after, min(limit, maxPage))
 	if err != nil {
 		return err
 	}

@@ -56,8 +56,8 @@ func operations() []operation {
 		{"TagResource", "POST" + tags, "", "", "", control | noContent, (*call).tagResource},
 		{"UntagResource", "DELETE" + tags, "", "tagKeys", "", control | noContent, (*call).untagResource},
 
-		{"GetObjectAcl", "GET" + object + "?acl", "", "versionId", "", unaudited, onObject((*call).getACL)},
-		{"PutObjectAcl", "PUT" + object + "?acl", "", "versionId", "acl", 0, onObject((*call).putACL)},
+		{"GetObjectAcl", "GET" + object + "?acl", "", "versionId", "", unaudited, onObject("GetObjectVersionAcl", (*call).getACL)},
+		{"PutObjectAcl", "PUT" + object + "?acl", "", "versionId", "acl", 0, onObject("PutObjectVersionAcl", (*call).putACL)},
 		{"PutBucketAcl", "PUT" + bucket + "?acl", "", "", "acl", 0, (*call).putACL},
 		setting("GetBucketAcl", "acl", "", (*call).getACL),
 		setting("GetBucketLocation", "location", "", (*call).getLocation),

@@ -9,6 +9,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi"
 	"github.com/runnel-io/runnel/auth/deny"
 	"github.com/runnel-io/runnel/internal/aws/unkept"
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/lifecycle"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/registry"
 	"github.com/runnel-io/runnel/service/internal/bucketclaim"
@@ -50,8 +51,15 @@ func configurationOperations() (all []operation) {
 }
 
 func (f configuration) get(c *call) error {
-	if f.missing == "" && c.bucket.Settings[f.setting] == "" {
-		return c.reply(group(f.schema.name, f.initial))
+	if c.bucket.Settings[f.setting] == "" {
+		switch members, err := c.passedOn(f.setting); {
+		case err != nil:
+			return err
+		case members.name != "":
+			return c.reply(group(f.schema.name, members))
+		case f.missing == "":
+			return c.reply(group(f.schema.name, f.initial))
+		}
 	}
 	return c.replySetting(f.setting, mediaXML, f.missing)
 }
@@ -60,6 +68,11 @@ func (f configuration) put(c *call) error {
 	document, err := c.readConfiguration(f.schema)
 	if err != nil {
 		return err
+	}
+	if honored, err := c.passOn(f.setting, document); err != nil {
+		return err
+	} else if honored {
+		return c.configure(func(s bucketclaim.Settings) { delete(s, f.setting) })
 	}
 	for _, kind := range registry.Promises(bucketclaim.Settings{f.setting: document}) {
 		if err := c.accept(kind); err != nil {
@@ -70,6 +83,9 @@ func (f configuration) put(c *call) error {
 }
 
 func (f configuration) delete(c *call) error {
+	if _, err := c.passOn(f.setting, ""); err != nil {
+		return err
+	}
 	return c.configure(func(s bucketclaim.Settings) { delete(s, f.setting) })
 }
 
@@ -111,7 +127,7 @@ func (c *call) readSmall(limit int) ([]byte, error) {
 	if body.Limit = int64(limit); body.Size > body.Limit {
 		return nil, tooLong(limit)
 	}
-	return c.Buckets.Store.ReadAll(c.ctx, body)
+	return io.ReadAll(backend.Verify(body))
 }
 
 func (c *call) readConfiguration(s schema) (string, error) {
@@ -136,13 +152,20 @@ func (c *call) putLifecycle() error {
 	if err != nil {
 		return err
 	}
-	rules, err := lifecycle.Parse(document)
+	rules, err := lifecycle.Parse(document, c.bucket.HasVersions())
 	if err != nil {
 		return invalid("The lifecycle configuration is invalid: %v.", err)
 	}
 	for _, prefix := range rules.Prefixes() { // a rule must not delete what its author is denied
 		if err := deny.Check(c.Authorize, arn(c.bucket.Name, prefix+deny.AnyText), "s3:DeleteObject"); err != nil {
 			return err
+		}
+	}
+	if c.bucket.HasVersions() {
+		for _, prefix := range rules.VersionPrefixes() {
+			if err := deny.Check(c.Authorize, arn(c.bucket.Name, prefix+deny.AnyText), "s3:DeleteObject", "s3:DeleteObjectVersion"); err != nil {
+				return err
+			}
 		}
 	}
 	minimum := cmp.Or(c.header.Get("x-amz-"+transitionMinimum), defaultTransitionMinimum)

@@ -16,8 +16,8 @@ const (
 	kmsKeyHeader     = encryptionHeader + "-aws-kms-key-id"
 )
 
-// storageHeaders say how to store an object. They are returned with it and have no other effect. Unlike
-// metadata, a copy does not inherit them.
+// storageHeaders say how to store an object. In a directory they have no effect but to be returned with it.
+// Unlike metadata, a copy does not inherit them.
 var storageHeaders = []string{classHeader, encryptionHeader, kmsKeyHeader, encryptionHeader + "-bucket-key-enabled", encryptionHeader + "-context"}
 
 func storageClass(headers map[string]string) element {
@@ -33,6 +33,11 @@ func (c *call) acceptEncryption(headers map[string]string) error {
 	}
 	if algorithm == "" {
 		return nil
+	}
+	if c.bucket.Remote != nil {
+		if encrypts, err := c.bucket.Remote.Encrypts(c.ctx, algorithm, headers[kmsKeyHeader]); encrypts || err != nil {
+			return err
+		}
 	}
 	if err := c.accept(unkept.BucketEncryption); err != nil || c.bucket.Settings[bucketclaim.EncryptedUploads] != "" {
 		return err

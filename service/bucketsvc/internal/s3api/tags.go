@@ -72,12 +72,15 @@ func tagList(name string, set map[string]string) element {
 }
 
 func (c *call) getObjectTags() error {
-	o, err := c.bucket.Open(c.key)
+	ref, err := c.object("GetObjectVersionTagging")
 	if err != nil {
 		return err
 	}
-	o.Close()
-	return c.reply(group("Tagging", tagList("TagSet", o.Tags)))
+	set, err := c.bucket.ObjectTags(c.ctx, ref)
+	if err != nil {
+		return err
+	}
+	return c.reply(group("Tagging", tagList("TagSet", set)))
 }
 
 func (c *call) putObjectTags() error {
@@ -89,10 +92,18 @@ func (c *call) putObjectTags() error {
 	if err := addTags(set, request.Tags, maxObjectTags); err != nil {
 		return err
 	}
-	return c.bucket.SetTags(c.ctx, c.key, set)
+	return c.setObjectTags("PutObjectVersionTagging", set)
 }
 
-func (c *call) deleteObjectTags() error { return c.bucket.SetTags(c.ctx, c.key, nil) }
+func (c *call) deleteObjectTags() error { return c.setObjectTags("DeleteObjectVersionTagging", nil) }
+
+func (c *call) setObjectTags(versionAction string, set map[string]string) error {
+	ref, err := c.object(versionAction)
+	if err != nil {
+		return err
+	}
+	return c.bucket.SetObjectTags(c.ctx, ref, set)
+}
 
 func (c *call) getBucketTags() error {
 	if len(c.bucket.Tags) == 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/xml"
 
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
 
@@ -23,6 +24,7 @@ func (c *call) putObject() error {
 	info, err := c.bucket.Put(c.ctx, c.key, body, attributes, condition)
 	if err == nil {
 		c.uploaded(info.Digest, info.Size)
+		c.setVersion(info.Version)
 	}
 	return err
 }
@@ -38,7 +40,15 @@ func (c *call) deleteObject() error {
 	if err != nil || condition.Absent {
 		return notImplemented("conditions on a deletion other than If-Match")
 	}
-	return c.bucket.Delete(c.ctx, store.Deletion{Key: c.key, ETag: condition.ETag})[0]
+	ref, err := c.object("DeleteObjectVersion")
+	if err != nil {
+		return err
+	}
+	d := c.bucket.Delete(c.ctx, backend.Deletion{Ref: ref, ETag: condition.ETag})[0]
+	if c.setVersion(d.Version); d.Marker {
+		c.set("x-amz-delete-marker", "true")
+	}
+	return d.Err
 }
 
 type deleteRequest struct {
@@ -60,22 +70,27 @@ func (c *call) deleteObjects() error {
 		return malformed("it must list 1 to %d objects", maxPage)
 	}
 	errs := make([]error, len(request.Objects))
-	var allowed []store.Deletion
+	var allowed []backend.Deletion
 	for i, o := range request.Objects {
-		errs[i] = cmp.Or(c.Authorize("s3:DeleteObject", arn(c.bucket.Name, o.Key)), o.Unknown.check(), checkVersion(o.Version))
+		ref, err := c.ref(c.bucket, o.Key, o.Version, "DeleteObjectVersion")
+		errs[i] = cmp.Or(c.Authorize("s3:DeleteObject", arn(c.bucket.Name, o.Key)), o.Unknown.check(), err)
 		if errs[i] == nil {
-			allowed = append(allowed, store.Deletion{Key: o.Key, ETag: expectedETag(o.ETag)})
+			allowed = append(allowed, backend.Deletion{Ref: ref, ETag: expectedETag(o.ETag)})
 		}
 	}
 	outcomes, result := c.bucket.Delete(c.ctx, allowed...), group("DeleteResult")
 	for i, o := range request.Objects {
+		var d backend.Deleted
 		if errs[i] == nil {
-			errs[i], outcomes = outcomes[0], outcomes[1:]
+			d, errs[i], outcomes = outcomes[0], outcomes[0].Err, outcomes[1:]
 		}
 		c.AuditItem(c.w, arn(c.bucket.Name, o.Key), translate(errs[i]))
 		if which := []element{text("Key", o.Key), optional("VersionId", o.Version)}; errs[i] != nil {
 			result.add(c.errorElement(errs[i], which...))
 		} else if !request.Quiet {
+			if d.Marker {
+				which = append(which, boolean("DeleteMarker", true), optional("DeleteMarkerVersionId", d.Version))
+			}
 			result.add(group("Deleted", which...))
 		}
 	}

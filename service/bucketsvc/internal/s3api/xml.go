@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/host/supervise"
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
 
@@ -125,6 +126,7 @@ func (c *call) replyAfter(work func() (element, error)) error {
 	case !begun && err != nil:
 		return err
 	case !begun:
+		c.setVersion(c.newVersion)
 		return c.reply(result)
 	case err != nil:
 		c.AuditItem(c.w, arn(bucketName(c.HTTP), c.key), translate(err)) // the request's own line goes by the status
@@ -182,7 +184,7 @@ func (c *call) decodeBody(body store.Body, into any) error {
 	if body.Size > maxDocument {
 		return malformed("it has more than %d bytes", maxDocument)
 	}
-	data, err := c.Buckets.Store.ReadAll(c.ctx, body)
+	data, err := io.ReadAll(backend.Verify(body))
 	if err != nil {
 		return err
 	}

@@ -91,17 +91,17 @@ func (o *output) store(ctx context.Context, file *results.File, stats executor.S
 		err = o.upload(ctx, file.Contents())
 	}
 	if err == nil && !r.inBucket() && o.result.Bytes > 0 {
-		err = file.Keep()
+		err = o.keep(ctx, r.ID, file)
 	}
 	if err == nil && stats.Manifest == "" && len(stats.Written) > 0 {
-		err = o.keepManifest(stats.Written)
+		err = o.keepManifest(ctx, stats.Written)
 	}
 	return err
 }
 
 const manifestSuffix = "-manifest"
 
-func (o *output) keepManifest(objects []string) error {
+func (o *output) keepManifest(ctx context.Context, objects []string) error {
 	file, err := o.m.cfg.Spool.Create(o.q.record.ID + manifestSuffix)
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (o *output) keepManifest(objects []string) error {
 		return err
 	}
 	o.result.ManifestBytes = int64(n)
-	return file.Keep()
+	return o.keep(ctx, o.q.record.ID+manifestSuffix, file)
 }
 
 func (o *output) upload(ctx context.Context, csv *io.SectionReader) error {
@@ -198,7 +198,7 @@ func (m *Manager) OpenResult(ctx context.Context, caller executor.Caller, r *Rec
 			return nil, err
 		}
 	}
-	return io.NopCloser(&spoolReader{ctx, m.cfg.Peers, r.Node, r.ID, offset, r.Result.Bytes}), nil
+	return m.openKept(ctx, r, r.ID, offset, r.Result.Bytes), nil
 }
 
 // OpenManifest is like OpenResult, but reads the URLs of the objects that the statement wrote, one a line.
@@ -206,7 +206,7 @@ func (m *Manager) OpenManifest(ctx context.Context, caller executor.Caller, r *R
 	if r.Manifest != "" {
 		return m.openObject(ctx, caller, r.Manifest, offset)
 	}
-	return io.NopCloser(&spoolReader{ctx, m.cfg.Peers, r.Node, r.ID + manifestSuffix, offset, r.Result.ManifestBytes}), nil
+	return m.openKept(ctx, r, r.ID+manifestSuffix, offset, r.Result.ManifestBytes), nil
 }
 
 func (m *Manager) openObject(ctx context.Context, caller executor.Caller, url string, offset int64) (io.ReadCloser, error) {

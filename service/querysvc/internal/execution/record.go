@@ -72,6 +72,7 @@ type Result struct {
 	HeaderBytes int64    `json:"headerBytes"` // of the row of column names, which comes first
 
 	ManifestBytes int64 `json:"manifestBytes,omitempty"` // of a manifest in the spool
+	Copied        bool  `json:"copied,omitempty"`        // the object store has a copy of what is in the spool
 }
 
 // Column is executor.Column with fixed JSON names.

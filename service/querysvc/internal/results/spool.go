@@ -25,7 +25,7 @@ const (
 
 // ErrGone means that a managed result is no longer stored.
 var ErrGone = stream.Errorf(stream.CodeNotFound,
-	"The query's result is no longer stored. Managed results last at most 24 hours, on the node that ran the query. Run the query again, with an OutputLocation to keep its result.")
+	"The query's result is no longer stored. Managed results last at most 24 hours, and without --serve-buckets only on the node that ran the query. Run the query again, with an OutputLocation to keep its result.")
 
 var errNoSpace = stream.Errorf(stream.CodeDiskFull, "The node has no disk space for the query's result.")
 
@@ -109,6 +109,12 @@ func (s *Spool) release(n int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.used -= n
+}
+
+// Has reports whether the spool has a kept result of that size.
+func (s *Spool) Has(name string, size int64) bool {
+	info, err := os.Stat(s.path(name))
+	return err == nil && info.Size() == size
 }
 
 // Read returns exactly n bytes of a kept result, or ErrGone.

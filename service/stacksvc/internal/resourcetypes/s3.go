@@ -39,9 +39,10 @@ func s3Bucket() kind {
 		api: "s3", properties: bucketSchema, inert: "IntelligentTieringConfigurations MetricsConfigurations",
 		name: naming{path: "BucketName", maxLength: 63, lower: true}, tags: bucketTags(), attributes: "Arn DomainName RegionalDomainName DualStackDomainName",
 		check: func(c *checker) {
-			c.promiseIf(c.p.Has("BucketEncryption"), "BucketEncryption", unkept.BucketEncryption)
+			// An object store may honor encryption and versioning. If it does not, the call asks for consent.
+			c.promiseIf(!c.realBuckets && c.p.Has("BucketEncryption"), "BucketEncryption", unkept.BucketEncryption)
 			c.promiseIf(c.p.Has("LoggingConfiguration"), "LoggingConfiguration", unkept.BucketLogging)
-			c.promiseIf(c.p.Text("VersioningConfiguration.Status") == "Enabled", "VersioningConfiguration", unkept.BucketVersioning)
+			c.promiseIf(!c.realBuckets && c.p.Text("VersioningConfiguration.Status") == "Enabled", "VersioningConfiguration", unkept.BucketVersioning)
 		},
 		derive: func(s *step) object {
 			regional := s.call.Caller.Region + ".amazonaws.com"

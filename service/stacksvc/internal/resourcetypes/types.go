@@ -34,14 +34,14 @@ type settings struct {
 	warehouses warehouses.List
 	afterCall  func() error // lets tests interrupt a step; may be nil
 
-	runtimes                   []string // the operator's
-	localBuckets, lacksKeyRing bool
+	runtimes                                []string // the operator's
+	localBuckets, realBuckets, lacksKeyRing bool
 }
 
 // All returns the types by name. The engine calls it when it first needs a type. "runnel stack check" passes
 // a nil env, and then uses only Support, Attributes and Check.
 func All(env *service.Env, cfg appconfig.Stacks) map[string]*provider.Type {
-	return bindAll(env, &settings{warehouses: cfg.Warehouses, runtimes: cfg.Runtimes, localBuckets: cfg.LocalBuckets})
+	return bindAll(env, &settings{warehouses: cfg.Warehouses, runtimes: cfg.Runtimes, localBuckets: cfg.LocalBuckets, realBuckets: cfg.RealBuckets})
 }
 
 // ForTests has further types, such as one that fails on request. Tests set it before they start a node.

@@ -1,0 +1,184 @@
+package s3store
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/runnel-io/runnel/service/bucketsvc/store"
+)
+
+// maxPage is the most entries that a store returns at once.
+const maxPage = 1000
+
+// scope is a store.Query in the terms of the real bucket.
+type scope struct {
+	prefix, marker, delimiter *string
+	limit                     *int32
+}
+
+// scope returns false if no key can match q. The store groups only by slashes, because some get other
+// delimiters wrong.
+func (b *Bucket) scope(q store.Query) (s scope, ok bool, err error) {
+	inRange := strings.HasPrefix(q.After, q.Prefix)
+	if q.Limit <= 0 || checkPath(q.Prefix) != nil || !inRange && q.After > q.Prefix {
+		return s, false, nil
+	}
+	s = scope{prefix: aws.String(b.at.Prefix + q.Prefix), limit: aws.Int32(int32(min(q.Limit, maxPage)))}
+	if q.Delimiter == "/" {
+		s.delimiter = &q.Delimiter
+	}
+	if inRange && q.After != "" {
+		s.marker, err = aws.String(b.at.Prefix+q.After), checkPath(q.After)
+	}
+	// SeaweedFS would take the prefix for the marker's folder, and skip the other keys that begin with it. Those
+	// keys are adjacent in every store, so the listing can use the parent folder, and end at the first other key.
+	if strings.HasPrefix(q.After, q.Prefix+"/") {
+		s.prefix = aws.String(folderOf(*s.prefix))
+	}
+	return s, err == nil, err
+}
+
+// folderOf returns key up to its last slash.
+func folderOf(key string) string { return key[:strings.LastIndexByte(key, '/')+1] }
+
+// collector builds a page from the store's entries. It trusts none of them to be inside the query.
+type collector struct {
+	store.Query
+	bucket   *Bucket
+	prefixes []string
+}
+
+// accept returns the key of an entry that belongs in the page by itself, and records its common prefix otherwise.
+func (c *collector) accept(real *string) (string, bool) {
+	key, ok := c.bucket.ownKey(real)
+	if !ok || !strings.HasPrefix(key, c.Prefix) {
+		return "", false
+	}
+	group := c.Group(key)
+	if group != "" && group != c.Group(c.After) {
+		c.prefixes = append(c.prefixes, group)
+	}
+	return key, group == ""
+}
+
+func (c *collector) commonPrefixes() []string {
+	slices.Sort(c.prefixes)
+	return slices.Compact(c.prefixes)
+}
+
+// List implements backend.Bucket. A page may be short, or even empty, without being the last. Each page is
+// sorted, but the pages come in the store's order, which is not byte order in every store.
+//
+// It uses the first version of the call, whose marker is a key. The second version's tokens would hide from
+// the node where a client makes a listing continue.
+func (b *Bucket) List(ctx context.Context, q store.Query) (page store.Page, err error) {
+	s, ok, err := b.scope(q)
+	if !ok {
+		return page, err
+	}
+	in := &s3.ListObjectsInput{Bucket: &b.at.Bucket, Prefix: s.prefix, Marker: s.marker, Delimiter: s.delimiter, MaxKeys: s.limit}
+	out, err := b.client.ListObjects(ctx, in)
+	if err == nil && *s.limit == 1 && len(out.Contents) == 1 && aws.ToString(out.Contents[0].Key) == b.at.Prefix {
+		in.Marker = &b.at.Prefix // the marker of the bucket's own folder has no key at which a client could continue
+		out, err = b.client.ListObjects(ctx, in)
+	}
+	if err != nil {
+		return page, b.translate(err)
+	}
+	c := collector{Query: q, bucket: b}
+	var listed []string
+	for _, o := range out.Contents {
+		listed = append(listed, aws.ToString(o.Key))
+		if key, ok := c.accept(o.Key); ok && key != q.After {
+			page.Objects = append(page.Objects, listedInfo(key, o.ETag, o.Size, o.LastModified, string(o.StorageClass)))
+		}
+	}
+	for _, p := range out.CommonPrefixes {
+		listed = append(listed, aws.ToString(p.Prefix))
+		c.accept(p.Prefix)
+	}
+	slices.SortFunc(page.Objects, func(a, b store.Info) int { return strings.Compare(a.Key, b.Key) })
+	page.Prefixes = c.commonPrefixes()
+	if s.delimiter != nil && strings.HasPrefix(responseOf(out.ResultMetadata).Header.Get("Server"), "SeaweedFS") {
+		if page.Prefixes, err = b.withoutEmptyFolders(ctx, page.Prefixes); err != nil {
+			return page, err
+		}
+	}
+	// SeaweedFS does not look inside a folder whose marker has filled the page.
+	endsInMarker := len(listed) == int(*s.limit) && len(out.Contents) > 0 && strings.HasSuffix(listed[len(out.Contents)-1], "/")
+	if aws.ToBool(out.IsTruncated) || endsInMarker {
+		page.Next, err = b.nextMarker(s, listed, aws.ToString(out.NextMarker))
+	}
+	if !strings.HasPrefix(page.Next, q.Prefix) {
+		page.Next = ""
+	}
+	return page, err
+}
+
+// withoutEmptyFolders drops the folders that SeaweedFS lists for minutes after their last object was deleted.
+// Spark would find a table's location in use, and a crawler would find partitions.
+func (b *Bucket) withoutEmptyFolders(ctx context.Context, folders []string) ([]string, error) {
+	err := forEach(ctx, len(folders), func(ctx context.Context, i int) error {
+		used, err := b.hasObjects(ctx, folders[i])
+		if !used {
+			folders[i] = ""
+		}
+		return err
+	})
+	return slices.DeleteFunc(folders, func(folder string) bool { return folder == "" }), err
+}
+
+// nextMarker returns where a truncated listing continues: at the entry that the store has listed last. The
+// store's own marker only helps to find that entry, because SeaweedFS puts it in the wrong folder if the prefix
+// does not end in a slash, and MinIO adds a suffix.
+func (b *Bucket) nextMarker(s scope, listed []string, marker string) (string, error) {
+	switch {
+	case len(listed) == 0:
+	case s.delimiter == nil:
+		marker = listed[len(listed)-1]
+	default:
+		folder := folderOf(*s.prefix)
+		i := slices.IndexFunc(listed, func(entry string) bool { return strings.HasSuffix("/"+marker, "/"+strings.TrimPrefix(entry, folder)) })
+		if marker = slices.Max(listed); i >= 0 {
+			marker = listed[i]
+		}
+	}
+	if !strings.HasPrefix(marker, *s.prefix) || marker == b.at.Prefix || marker == aws.ToString(s.marker) {
+		return "", b.store.unavailable(errNoProgress, errNoProgress.Error())
+	}
+	return strings.TrimPrefix(marker, b.at.Prefix), nil
+}
+
+// each yields the objects below a prefix. An error ends the sequence.
+func (b *Bucket) each(ctx context.Context, prefix string) iter.Seq2[store.Info, error] {
+	return b.entries(ctx, store.Query{Prefix: prefix})
+}
+
+// entries yields the objects of all pages, and their common prefixes as objects with only a key.
+func (b *Bucket) entries(ctx context.Context, q store.Query) iter.Seq2[store.Info, error] {
+	return func(yield func(store.Info, error) bool) {
+		for q.Limit = maxPage; ; {
+			page, err := b.List(ctx, q)
+			if err != nil {
+				yield(store.Info{}, err)
+				return
+			}
+			for _, prefix := range page.Prefixes {
+				page.Objects = append(page.Objects, store.Info{Key: prefix})
+			}
+			for _, o := range page.Objects {
+				if !yield(o, nil) {
+					return
+				}
+			}
+			if q.After = page.Next; q.After == "" {
+				return
+			}
+		}
+	}
+}
