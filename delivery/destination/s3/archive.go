@@ -14,7 +14,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/runnel-io/runnel/delivery/destination"
-	"github.com/runnel-io/runnel/delivery/objectname"
 )
 
 var _ destination.Browser = (*Store)(nil)
@@ -64,7 +63,7 @@ func (s *Store) entries(ctx context.Context, request *s3.ListObjectsV2Input) ite
 
 // Open implements destination.Archive.
 func (s *Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
-	if err := objectname.Check(name); err != nil {
+	if err := checkName(name); err != nil {
 		return nil, err
 	}
 	out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.bucket, Key: &name})
@@ -77,7 +76,7 @@ func (s *Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 // OpenRange reads length bytes from offset, or fewer if the object ends before. length must be
 // positive. The error for a missing object matches fs.ErrNotExist.
 func (s *Store) OpenRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
-	if err := objectname.Check(name); err != nil {
+	if err := checkName(name); err != nil {
 		return nil, err
 	}
 	out, err := s.client.GetObject(ctx, &s3.GetObjectInput{
@@ -96,7 +95,7 @@ func (s *Store) OpenRange(ctx context.Context, name string, offset, length int64
 
 // Remove implements destination.Archive.
 func (s *Store) Remove(ctx context.Context, name string) error {
-	if err := objectname.Check(name); err != nil {
+	if err := checkName(name); err != nil {
 		return err
 	}
 	if _, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.bucket, Key: &name}); err != nil {

@@ -6,6 +6,7 @@
 package s3
 
 import (
+	"strings"
 	"bytes"
 	"context"
 	"errors"
@@ -58,6 +59,9 @@ func (s *Store) Put(ctx context.Context, o destination.Object) error {
 	if err := objectname.Check(o.Name); err != nil {
 		return err
 	}
+	if climbs(o.Name) { // the name may come from a record, which must not hold up those after it
+		o.Name = strings.ReplaceAll(o.Name, `\`, "%5C")
+	}
 	u := &upload{store: s, ctx: ctx, name: o.Name, class: types.StorageClass(o.Class), replace: o.Replace}
 	if o.Owner != "" {
 		u.owner = &o.Owner
@@ -100,6 +104,9 @@ func regionHint(err error) string {
 
 // Get reads an object of up to so many bytes.
 func (s *Store) Get(ctx context.Context, name string, most int64) ([]byte, error) {
+	if climbs(name) {
+		return nil, errClimbs
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestPatience)
 	defer cancel()
 	out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.bucket, Key: &name})

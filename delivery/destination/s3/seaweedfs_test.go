@@ -3,6 +3,7 @@
 package s3
 
 import (
+	"io"
 	"strings"
 	"testing"
 
@@ -50,4 +51,31 @@ func TestSeaweedFS(t *testing.T) {
 	})
 	t.Run("get", func(t *testing.T) { deliverytest.Get(t, open(t)) })
 	t.Run("browser", func(t *testing.T) { deliverytest.Browser(t, open(t)) })
+	t.Run("backslashes", func(t *testing.T) { testBackslashes(t, open(t)) })
+}
+
+// SeaweedFS reads a backslash as a slash, and resolves "..".
+func testBackslashes(t *testing.T, b *served) {
+	const outside = `..\secret`
+	ctx, folder := t.Context(), destination.Under(b.Store, "folder").(destination.Archive)
+	put := func(s destination.Store, name string) {
+		err := s.Put(ctx, destination.Object{Name: name, Replace: true, Write: func(w io.Writer) error {
+			_, err := io.WriteString(w, name)
+			return err
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	put(b, "secret")
+	put(folder, outside)
+	if _, err := folder.Open(ctx, outside); err == nil {
+		t.Error("an object outside the folder was opened")
+	}
+	if folder.Remove(ctx, outside) == nil {
+		t.Error("an object outside the folder was removed")
+	}
+	if got := b.Objects(t); len(got) != 2 || string(got["secret"]) != "secret" || string(got["folder/..%5Csecret"]) != outside {
+		t.Errorf("the bucket has %q", got)
+	}
 }
