@@ -58,7 +58,7 @@ def at(served):
     return {"Bucket": served.bucket, "Key": new_name("key")}
 
 
-def test_objects(served, store, at):
+def test_objects(served, store, at, tmp_path):
     s3 = served.s3
     at["Key"] += "/year=2026/a b+c&<é>%2F%2e%2e?.html"
     body = gzip.compress(b"0123456789")
@@ -79,7 +79,10 @@ def test_objects(served, store, at):
     assert s3.get_object_tagging(**copy)["TagSet"] == [{"Key": "a", "Value": "b c"}]
     s3.delete_object(Bucket=at["Bucket"], Key=at["Key"].partition("/")[0])  # a folder in SeaweedFS
     assert keys(s3, at["Bucket"], Prefix=at["Key"]) == [at["Key"], copy["Key"]]
-    assert "html2" in runnel(served, "bucket", "ls", f"s3://{at['Bucket']}/", "--recursive", "--access-key", served.admin["id"], "--secret-key", served.admin["secret"])
+    (tmp_path / "key").write_text(json.dumps(served.admin))
+    s3.put_object(**copy, Body=b"0123456789" * 60_000)  # three reads through gRPC, as the console makes them
+    assert runnel(served, "bucket", "cat", "/".join(copy.values()), "--key", tmp_path / "key") == "0123456789" * 60_000
+    assert "html2" in runnel(served, "bucket", "ls", f"{at['Bucket']}/{at['Key']}", "--key", tmp_path / "key")
     for body in b"", LARGE:  # with a checksum in the trailer
         assert s3.put_object(**at, Body=body)["ChecksumCRC32"] == crc32(body)
         assert content(s3, *at.values()) == body

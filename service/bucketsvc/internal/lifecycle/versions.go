@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,16 +44,21 @@ func (h *history) dueRules(rules Rules, v *s3store.Version, now time.Time) (due 
 	return due
 }
 
-// loneMarker returns the previous version if it is a delete marker that hides nothing and a rule removes it.
+// loneMarker returns v if it is a delete marker that hides nothing and a rule removes it.
 // next is the key that follows it, or "".
-func (h *history) loneMarker(rules Rules, next string) []backend.Deletion {
-	v := &h.previous
-	for _, r := range rules {
-		if v.Marker && v.Latest && v.Key != next && r.Expiration.ExpiredObjectDeleteMarker && strings.HasPrefix(v.Key, r.scope.Prefix) {
-			return []backend.Deletion{{Ref: backend.Ref{Key: v.Key, Version: v.ID}}}
-		}
+func (s *sweep) loneMarker(ctx context.Context, v *s3store.Version, next string) []backend.Deletion {
+	if !v.Marker || !v.Latest || v.Key == next || !slices.ContainsFunc(s.rules, func(r rule) bool {
+		return r.Expiration.ExpiredObjectDeleteMarker && strings.HasPrefix(v.Key, r.scope.Prefix)
+	}) {
+		return nil
 	}
-	return nil
+	// Some stores skip versions between pages, and removing a marker that hides one would bring the object back.
+	page, err := s.versions.Versions(ctx, store.Query{Prefix: v.Key, Limit: pageSize}, "")
+	hides := slices.ContainsFunc(page.Versions, func(other s3store.Version) bool { return other.Key == v.Key && other.ID != v.ID })
+	if s.failure = cmp.Or(s.failure, err); err != nil || hides || page.Next.Key != "" {
+		return nil
+	}
+	return []backend.Deletion{{Ref: backend.Ref{Key: v.Key, Version: v.ID}}}
 }
 
 // expireVersions deletes a page's versions only after it has read the next page, which begins at one of them.
@@ -69,13 +75,13 @@ func (s *sweep) expireVersions(ctx context.Context, prefix string) error {
 		}
 		due = nil
 		for _, v := range page.Versions {
-			due = append(due, h.loneMarker(s.rules, v.Key)...)
+			due = append(due, s.loneMarker(ctx, &h.previous, v.Key)...)
 			if s.hasTags(ctx, &v, h.dueRules(s.rules, &v, s.now)) {
 				due = append(due, backend.Deletion{Ref: backend.Ref{Key: v.Key, Version: v.ID}})
 			}
 		}
 		if after = page.Next; after.Key == "" {
-			return s.deleteVersions(ctx, append(due, h.loneMarker(s.rules, "")...))
+			return s.deleteVersions(ctx, append(due, s.loneMarker(ctx, &h.previous, "")...))
 		}
 	}
 }

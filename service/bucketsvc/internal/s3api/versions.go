@@ -3,7 +3,6 @@ package s3api
 import (
 	"bufio"
 	"cmp"
-	"errors"
 
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/registry"
@@ -46,9 +45,11 @@ func (c *call) listVersions() error {
 	}
 	version := c.query.Get("version-id-marker")
 	result := l.root("ListVersionsResult", text("KeyMarker", l.encode(l.After)), text("VersionIdMarker", version))
-	if c.bucket.HasVersions() {
-		if err := c.listStoredVersions(l, version, result); !errors.Is(err, backend.ErrUnsupported) {
+	if c.bucket.HasVersions() { // SeaweedFS can skip keys in a listing of versions, so it is used only if there are any
+		if status, err := c.bucket.Remote.Versioning(c.ctx); err != nil {
 			return err
+		} else if status != "" {
+			return c.listStoredVersions(l, version, result)
 		}
 	}
 	if err := checkVersion(version); err != nil {

@@ -1,8 +1,8 @@
 package s3store
 
 import (
-	"iter"
 	"context"
+	"iter"
 	"strings"
 
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"

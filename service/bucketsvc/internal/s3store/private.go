@@ -73,7 +73,9 @@ func (s *Store) notePart(ctx context.Context, upload string, p store.Part) error
 	return s.existingPrivate().putBytes(ctx, partsFolder+upload+"/"+name, nil)
 }
 
-func partID(p store.Part) string { return fmt.Sprintf("%d-%x", p.Number, p.ETag[:min(len(p.ETag), 16)]) }
+func partID(p store.Part) string {
+	return fmt.Sprintf("%d-%x", p.Number, p.ETag[:min(len(p.ETag), 16)])
+}
 
 // notedParts returns the latest of the stored parts that notePart has recorded, with their checksums.
 func (s *Store) notedParts(ctx context.Context, upload string, stored []store.Part) (map[int]store.Part, error) {

@@ -160,7 +160,7 @@ type Finding struct {
 func (s *Store) Survey(ctx context.Context) (all []Finding, _ error) {
 	features := []*feature{
 		conditionalPut, conditionalComplete, conditionalDelete, encryption("AES256", ""), encryption("aws:kms", ""),
-		{"listings in byte order", `a listing of several pages can be out of order, which misleads tools such as "aws s3 sync --delete"`, tryOrder},
+		{"listings in byte order", `a listing of several pages can be out of order, which misleads "aws s3 sync --delete", and one of versions can skip some`, tryOrder},
 	}
 	if s.RealBuckets() {
 		features = append(features, &feature{"versioning", "enabling it needs --accept-unkept bucket-versioning", tryVersioning})

@@ -1,14 +1,14 @@
 package s3store
 
 import (
-	"slices"
-	"maps"
 	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
@@ -38,7 +38,7 @@ type upload struct {
 	mu       sync.Mutex
 	verifier *backend.Verifier
 	from     io.Reader // nil after finish
-	begun bool
+	begun    bool
 }
 
 // newUpload also returns the body's checksum if that is known before the body is sent.
@@ -110,6 +110,19 @@ func (b *Bucket) conditions(ctx context.Context, f *feature, key string, c store
 	return ifMatch, ifNoneMatch, nil
 }
 
+// precheck tests c before a large body is sent. A store that rejects an upload early may reset the connection,
+// which would look like an outage. The store tests c again when it writes.
+func (b *Bucket) precheck(ctx context.Context, key string, c store.Condition) error {
+	switch info, err := b.head(ctx, key, ""); {
+	case errors.Is(err, store.ErrNoKey) && c.ETag == "":
+		return nil
+	case err == nil && (c.Absent || c.ETag != "*" && c.ETag != info.ETag):
+		return store.ErrPrecondition
+	default:
+		return err
+	}
+}
+
 // Put implements backend.Bucket.
 func (b *Bucket) Put(ctx context.Context, key string, body store.Body, a store.Attributes, c store.Condition) (info backend.Info, err error) {
 	in := &s3.PutObjectInput{Bucket: &b.at.Bucket, ContentLength: &body.Size}
@@ -121,6 +134,11 @@ func (b *Bucket) Put(ctx context.Context, key string, body store.Body, a store.A
 	}
 	if in.IfMatch, in.IfNoneMatch, err = b.conditions(ctx, conditionalPut, key, c); err != nil {
 		return info, err
+	}
+	if c != (store.Condition{}) && body.Size > smallBody {
+		if err := b.precheck(ctx, key, c); err != nil {
+			return info, err
+		}
 	}
 	u, known, err := newUpload(body)
 	if err != nil {
