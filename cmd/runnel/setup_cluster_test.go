@@ -120,6 +120,12 @@ func TestClusterFromBundles(t *testing.T) {
 		}
 	}
 
+	var saved remote.Key
+	noError(t, json.Unmarshal([]byte(contentsOf(t, f.path("operator.json"))), &saved))
+	must(t, "", "key", "delete", saved.ID)
+	awaitOutput(t, "Delete the file", "stream", "list")
+	noError(t, os.Remove(f.path("operator.json")))
+
 	// A renewal reaches a running node.
 	wantSuccess(t, f.update(t))
 	wantSuccess(t, f.install(t, hosts[0], nodes[0].prefix))

@@ -68,7 +68,7 @@ func (f *Findings) report(node string, r Report, now time.Time) {
 // CheckExpiry adds a finding if a certificate has expired or is due for renewal. what starts with
 // the flag that names the file.
 func (f *Findings) CheckExpiry(what string, at, now time.Time) {
-	renew := `renew it with "runnel cert cluster NAME..."; the node reloads the files automatically`
+	renew := `install a new bundle from "runnel cluster bundle" or, without bundles, renew it with "runnel cert cluster NAME..."; the node reloads the files automatically`
 	if flag, _, _ := strings.Cut(what, " "); strings.HasSuffix(flag, "-ca") {
 		renew = `a CA cannot be renewed: run "runnel cert cluster NAME... --cert-dir NEW_DIR", then replace the certificates of all nodes and clients together`
 	}

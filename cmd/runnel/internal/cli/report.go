@@ -27,6 +27,9 @@ func Report(w io.Writer, cmd *cobra.Command, err error) int {
 	if wrong := wrongEndpointHint(err); wrong != "" && code != ExitUsage && cmd.Flags().Lookup("endpoint") != nil {
 		hint = wrong
 	}
+	if _, denied := defaultFile(cmd, NodeConfigDir); denied && code == ExitUnavailable {
+		hint = strings.TrimSpace(hint + "\nTo call the node on this machine with its own configuration, use sudo.")
+	}
 	if text := err.Error(); text != "" {
 		fmt.Fprintf(w, "%s: %s\n", cmd.CommandPath(), text)
 	}
@@ -89,7 +92,8 @@ func classifyCode(cmd *cobra.Command, e *stream.Error) (code int, hint string) {
 	case stream.CodeValidation, stream.CodeInvalidArgument:
 		return ExitUsage, ""
 	case stream.CodeAccessDenied:
-		return ExitFailed, "Pass an access key with --key or $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, or an operator certificate with --tls-cert."
+		return ExitFailed, "Pass an access key with --key or $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, or an operator certificate with --tls-cert." +
+			"\nA certificate only manages the cluster. For its data, an operator can create a key with \"runnel env create\"."
 	case stream.CodeDiskFull:
 		return ExitUnavailable, "The node's disk is full. Free disk space or delete streams; writes then resume automatically."
 	case stream.CodeCorrupt:

@@ -2,8 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"unicode/utf8"
@@ -30,7 +32,8 @@ func Sources(cmd *cobra.Command) config.Sources {
 		file, _ = lookup(config.EnvPrefix + "CONFIG")
 	}
 	if file == "" {
-		file, optional = defaultFile(cmd), true
+		file, _ = defaultFile(cmd, NodeConfigDir)
+		optional = true
 	}
 	if expanded, err := config.ExpandHome(file); err == nil { // otherwise the file is reported as missing
 		file = expanded
@@ -47,24 +50,24 @@ const (
 	NodeInstallFile = "installed.json"
 )
 
-// defaultFile returns the user's configuration file. If there is none, a command that calls a node uses
-// the configuration of the bundle on this machine, provided that the user may read it.
-func defaultFile(cmd *cobra.Command) string {
+// defaultFile returns the user's configuration file. If there is none, a command that calls a node uses the
+// configuration of the bundle on this machine. denied reports that this user may not read that one.
+func defaultFile(cmd *cobra.Command, nodeDir string) (file string, denied bool) {
 	own := config.DefaultFile()
 	has := func(flag string) bool { return cmd.Flags().Lookup(flag) != nil }
 	callsNode := has("endpoint") || (has("admin") || has("http")) && !has("data-dir")
 	if _, err := os.Stat(own); err == nil || !callsNode {
-		return own
+		return own, false
 	}
-	if _, err := os.Stat(filepath.Join(NodeConfigDir, NodeInstallFile)); err != nil {
-		return own
+	if _, err := os.Stat(filepath.Join(nodeDir, NodeInstallFile)); err != nil {
+		return own, false
 	}
-	f, err := os.Open(filepath.Join(NodeConfigDir, NodeConfigFile))
+	f, err := os.Open(filepath.Join(nodeDir, NodeConfigFile))
 	if err != nil {
-		return own
+		return own, errors.Is(err, fs.ErrPermission)
 	}
 	defer f.Close()
-	return f.Name()
+	return f.Name(), false
 }
 
 // Stdio is where a command reads and writes.

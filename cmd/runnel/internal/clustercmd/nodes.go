@@ -19,7 +19,8 @@ func newClusterAdd(std cli.Stdio) *cobra.Command {
 		Use:   "add HOST:PORT",
 		Short: "Add a node that was started without --join",
 		Long: `Invite a node that is waiting for a cluster. HOST:PORT is its --peer address. The node joins and receives replicas
-automatically. A node started with "runnel server --join" and the address of any member does not need this command.`,
+automatically. A node started with "runnel server --join" and the address of any member does not need this command.
+Neither does a node from "runnel cluster bundle --add".`,
 		Example: "  runnel server --data-dir /var/lib/runnel --peer 10.0.0.4:7072   # on the new machine\n  runnel cluster add 10.0.0.4:7072",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {

@@ -154,6 +154,13 @@ groups:
         annotations:
           summary: "Delivery stream {{ $labels.delivery_stream_name }} is paused. Run 'runnel delivery status' for the reason."
 
+      - alert: RunnelDeadLettersFilling
+        expr: max by (delivery_stream_name) (runnel_delivery_dead_letter_cap_ratio) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The dead letters of delivery stream {{ $labels.delivery_stream_name }}, or of its account, use {{ $value | humanizePercentage }} of the cap at which delivery waits. Run 'runnel delivery retry', or 'runnel delivery dead-letters export --discard'."
+
       - alert: RunnelApplicationFailed
         expr: max by (application) (runnel_sql_failed) == 1
         for: 5m

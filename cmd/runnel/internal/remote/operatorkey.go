@@ -67,3 +67,14 @@ func (r *Remote) createOperatorKey(ctx context.Context) error {
 	}
 	return errors.Join(cli.Usage("--operator-key: %w", err), c.DeleteKey(ctx, k.ID))
 }
+
+// explainOperatorKey adds advice if the cluster rejects the saved key, as it does after a restore.
+func (r *Remote) explainOperatorKey(err error) error {
+	if err == nil || !r.unsigned || r.Config.AccessKey == "" || !strings.Contains(err.Error(), "UnrecognizedClient") {
+		return err
+	}
+	return &cli.Failure{
+		Code: cli.ExitFailed, Err: err,
+		Hint: "The cluster does not accept the key in " + cli.Home(r.operatorKey) + ". Delete the file, and the next command creates a new key.",
+	}
+}

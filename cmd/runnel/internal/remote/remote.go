@@ -111,7 +111,7 @@ func (r *Remote) Bind(cmd *cobra.Command, do Action) *cobra.Command {
 		if err != nil && ctx.Err() != nil && !errors.As(err, &told) {
 			return context.Cause(ctx)
 		}
-		return err
+		return r.explainOperatorKey(err)
 	})
 }
 
