@@ -18,7 +18,7 @@ from nodes import running
 
 def new_credentials(node):
     policy = pathlib.Path(node.directory, "policy.json")
-    services = "athena cloudformation cloudwatch dynamodb firehose glue kinesis kinesisvideo lambda logs s3 ssm".split()
+    services = ["athena", "cloudformation", "cloudwatch", "dynamodb", "firehose", "glue", "kinesis", "kinesisvideo", "lambda", "logs", "s3", "ssm"]
     allow = {"Effect": "Allow", "Action": [f"{service}:*" for service in services], "Resource": "*"}
     policy.write_text(json.dumps({"Version": "2012-10-17", "Statement": [allow]}))
     command = [os.environ["RUNNEL"], "key", "create", "--policy", policy, "--output", "json", "--endpoint", node.grpc]

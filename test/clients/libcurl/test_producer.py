@@ -110,7 +110,8 @@ def media_headers(name: str) -> dict[str, str]:
 def next_ack(response: IO[bytes]) -> dict:
     text = b""
     while not text.endswith(b"}"):
-        assert (byte := response.read(1)), f"the response ended after {text!r}"
+        byte = response.read(1)
+        assert byte, f"the response ended after {text!r}"
         text += byte
     return json.loads(text)
 
