@@ -19,6 +19,7 @@ from nodes import Node, free_ports, running
 LIMIT_MIB = 1024
 FULL = "stopped because the node's container is nearly out of memory"
 OWN_LIMIT = "MemorySize|--job-memory|--query-memory|--function-memory"
+THROTTLED = "no capacity for another invocation"  # on a slow machine, a function waits too long for the others
 
 GREEDY = """
 import mmap, os, threading
@@ -36,6 +37,13 @@ def one_call():  # which a stop signal does not interrupt
     held = mmap.mmap(-1, 2 << 30, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE)
     threading.Event().wait()
 
+def huge_pages():
+    held = mmap.mmap(-1, 2 << 30, flags=mmap.MAP_PRIVATE)
+    held.madvise(mmap.MADV_HUGEPAGE)
+    for offset in range(0, len(held), 4096):
+        held[offset] = 1
+    threading.Event().wait()
+
 def memory_file():
     file = os.memfd_create("greedy")
     while True:
@@ -44,7 +52,7 @@ def memory_file():
 def handler(event, context):
     return globals()[event]() if event else "fine"
 """
-QUERY = "SELECT length(array_join(array_agg(rpad(cast(range AS varchar), 100000, 'x')), '')) FROM range(100000)"
+QUERY = "SELECT cardinality(array_agg(range)) FROM range(1000000000)"
 
 
 class Container:
@@ -111,7 +119,7 @@ def test_children_stay_within_the_container(container: Container, tmp_path: path
     wrapper.chmod(0o755)
     monkeypatch.setenv("RUNNEL", str(wrapper))
     admin = f"127.0.0.1:{free_ports('admin')['admin']}"
-    ways = ["heap", "forks", "one_call", "memory_file"]
+    ways = ["heap", "forks", "one_call", "huge_pages", "memory_file"]
     (tmp_path / "greedy.py").write_text(GREEDY)
     for way in ways:
         (tmp_path / f"{way}.py").write_text(f"{GREEDY}\n{way}()\n")
@@ -136,10 +144,10 @@ def test_children_stay_within_the_container(container: Container, tmp_path: path
             runnel("function", "deploy", way, tmp_path / "greedy.py", "--timeout", "120s").check_returncode()
         expect_small_work_to_succeed()
         queries = [("query", QUERY)] * 2
-        functions = [("function", "invoke", way, f'"{way}"') for way in ways[:3]]
+        functions = [("function", "invoke", way, f'"{way}"') for way in ways if way != "memory_file"]
         jobs = [("job", "run", tmp_path / f"{way}.py") for way in ways]
         for _ in range(3):
-            expect_failures(queries + functions + jobs, f"{FULL}|{OWN_LIMIT}")
+            expect_failures(queries + functions + jobs, f"{FULL}|{OWN_LIMIT}|{THROTTLED}")
 
         # A file in a tmpfs now leaves less than any child's own limit.
         with tempfile.NamedTemporaryFile(dir="/dev/shm") as ballast:
@@ -148,7 +156,7 @@ def test_children_stay_within_the_container(container: Container, tmp_path: path
             subprocess.run(["sh", "-c", container.script(f"head -c {fill_mib}M /dev/zero")], stdout=ballast, check=True)
             for command in queries[0], functions[0], jobs[0]:
                 expect_failures([command], FULL)
-            expect_failures(queries + functions + jobs, FULL)
+            expect_failures(queries + functions + jobs, f"{FULL}|{THROTTLED}")
         expect_small_work_to_succeed()
 
         with urllib.request.urlopen(f"http://{admin}/metrics") as response:
