@@ -178,6 +178,8 @@ def test_only_created_and_assigned_buckets_are_served(served, store, tmp_path):
     if served.real:
         store.create_bucket(Bucket=name)
     store.put_object(**served.in_store(name, "k"), Body=b"theirs")
+    if not served.real:
+        store.put_object(**served.in_store(name, ""))  # as a web console creates a folder
     for hidden in name, "shared":
         assert hidden not in [b["Name"] for b in s3.list_buckets()["Buckets"]]
         for call in [lambda hidden=hidden: keys(s3, hidden), lambda hidden=hidden: s3.copy_object(Bucket=served.bucket, Key="k", CopySource=f"{hidden}/k")]:
@@ -195,7 +197,9 @@ def test_only_created_and_assigned_buckets_are_served(served, store, tmp_path):
     with refused("AccessDenied"):
         keys(s3, name)
     guest = served.connect(new_key(served, "--for-account", GUEST))
-    assert content(guest, name, "k") == b"theirs"
+    assert (content(guest, name, "k"), keys(guest, name, MaxKeys=1)) == (b"theirs", ["k"])
+    if not served.real:
+        store.delete_object(**served.in_store(name, ""))
     with refused("BucketNotEmpty"):
         guest.delete_bucket(Bucket=name)
     guest.delete_object(Bucket=name, Key="k")
@@ -272,7 +276,7 @@ def test_the_doctor_probes_the_store(served, store):
     findings = json.loads(run("doctor", "--look", "cluster", "--json", "--endpoint", served.grpc).stdout)["findings"]
     said = {result: " ".join(f["seen"] for f in findings if f["check"] == "objects" and f["result"] == result) for result in ("ok", "warn", "fail")}
     assert "conditional uploads" in said["ok"] and "AES256" in said["ok"] and ("versioning" in said["ok"]) == served.real
-    assert "aws:kms" in said["warn"] and not said["fail"]
+    assert "aws:kms" not in said["ok"] and "byte order" in said["warn"] and not said["fail"]
     assert [b["Name"] for b in store.list_buckets()["Buckets"]] == [b["Name"] for b in before]
 
 

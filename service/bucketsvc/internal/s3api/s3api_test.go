@@ -122,7 +122,7 @@ func FuzzParsers(f *testing.F) {
 		check(err)
 		check(storedHeaders(header))
 		check(sentAlgorithm(http.Header{"X-Amz-Trailer": {s}}))
-		if r, _ := parseRange(s, int64(size)); r.offset < 0 || r.length < 0 || r.offset+r.length > int64(size) {
+		if r, _ := parseRange(s, int64(size)); r.Offset < 0 || r.Length < 0 || r.Offset+r.Length > int64(size) {
 			t.Errorf("the range %v is outside %d bytes", r, size)
 		}
 		if back, err := url.PathUnescape((&listing{encoding: "url"}).encode(s)); back != s {

@@ -14,6 +14,7 @@ import (
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/objectstore"
 )
 
@@ -59,7 +60,7 @@ func (c watchedClient) Do(r *http.Request) (*http.Response, error) {
 	if r.Method == http.MethodPost && r.URL.Query().Has("uploadId") {
 		w.limit = maxCompletion
 	}
-	w.timer = time.AfterFunc(w.limit, func() { cancel(errSilent) })
+	w.timer = time.AfterFunc(w.limit, supervise.Func(ctx, func() { cancel(errSilent) }))
 	r = r.WithContext(ctx)
 	if r.Body != nil && r.Body != http.NoBody {
 		r.Body = requestBody{r.Body, w}

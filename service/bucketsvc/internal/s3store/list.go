@@ -32,7 +32,7 @@ func (b *Bucket) scope(q store.Query) (s scope, ok bool, err error) {
 	if q.Delimiter == "/" {
 		s.delimiter = &q.Delimiter
 	}
-	if inRange && q.After != "" {
+	if inRange && q.After != q.Prefix { // SeaweedFS would list another folder; List drops that one key instead
 		s.marker, err = aws.String(b.at.Prefix+q.After), checkPath(q.After)
 	}
 	// SeaweedFS would take the prefix for the marker's folder, and skip the other keys that begin with it. Those
@@ -83,8 +83,8 @@ func (b *Bucket) List(ctx context.Context, q store.Query) (page store.Page, err 
 	}
 	in := &s3.ListObjectsInput{Bucket: &b.at.Bucket, Prefix: s.prefix, Marker: s.marker, Delimiter: s.delimiter, MaxKeys: s.limit}
 	out, err := b.client.ListObjects(ctx, in)
-	if err == nil && *s.limit == 1 && len(out.Contents) == 1 && aws.ToString(out.Contents[0].Key) == b.at.Prefix {
-		in.Marker = &b.at.Prefix // the marker of the bucket's own folder has no key at which a client could continue
+	if err == nil && *s.limit == 1 && len(out.Contents) == 1 && aws.ToString(out.Contents[0].Key) == b.at.Prefix+q.After {
+		*s.limit++ // the only entry is dropped below, so the listing would not advance
 		out, err = b.client.ListObjects(ctx, in)
 	}
 	if err != nil {
@@ -143,7 +143,9 @@ func (b *Bucket) nextMarker(s scope, listed []string, marker string) (string, er
 		marker = listed[len(listed)-1]
 	default:
 		folder := folderOf(*s.prefix)
-		i := slices.IndexFunc(listed, func(entry string) bool { return strings.HasSuffix("/"+marker, "/"+strings.TrimPrefix(entry, folder)) })
+		i := slices.IndexFunc(listed, func(entry string) bool {
+			return entry != folder && strings.HasSuffix("/"+marker, "/"+strings.TrimPrefix(entry, folder))
+		})
 		if marker = slices.Max(listed); i >= 0 {
 			marker = listed[i]
 		}

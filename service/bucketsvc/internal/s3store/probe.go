@@ -156,10 +156,12 @@ type Finding struct {
 	Lacking string // what users meet because the store lacks it, or "" if the store has it
 }
 
-// Survey probes all features anew. After an error it returns those that it has probed.
+// Survey probes all features anew. After an error it returns those that it has probed. It mentions a KMS only
+// if the store has one, because few do.
 func (s *Store) Survey(ctx context.Context) (all []Finding, _ error) {
+	kms := encryption("aws:kms", "")
 	features := []*feature{
-		conditionalPut, conditionalComplete, conditionalDelete, encryption("AES256", ""), encryption("aws:kms", ""),
+		conditionalPut, conditionalComplete, conditionalDelete, encryption("AES256", ""), kms,
 		{"listings in byte order", `a listing of several pages can be out of order, which misleads "aws s3 sync --delete", and one of versions can skip some`, tryOrder},
 	}
 	if s.RealBuckets() {
@@ -170,8 +172,10 @@ func (s *Store) Survey(ctx context.Context) (all []Finding, _ error) {
 		if err != nil {
 			return all, err
 		}
-		if all = append(all, Finding{Name: f.name}); !supported {
-			all[len(all)-1].Lacking = f.without
+		if supported {
+			all = append(all, Finding{Name: f.name})
+		} else if f != kms {
+			all = append(all, Finding{f.name, f.without})
 		}
 	}
 	return all, nil

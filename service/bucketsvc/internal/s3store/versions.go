@@ -49,9 +49,9 @@ func (b *Bucket) Versions(ctx context.Context, q store.Query, afterVersion strin
 	if !ok {
 		return page, err
 	}
-	in := &s3.ListObjectVersionsInput{Bucket: &b.at.Bucket, Prefix: s.prefix, KeyMarker: s.marker, Delimiter: s.delimiter, MaxKeys: s.limit}
-	if s.marker != nil {
-		in.VersionIdMarker = optional(afterVersion)
+	in := &s3.ListObjectVersionsInput{Bucket: &b.at.Bucket, Prefix: s.prefix, Delimiter: s.delimiter, MaxKeys: s.limit}
+	if q.After != "" && strings.HasPrefix(q.After, q.Prefix) { // the key q.Prefix may have further versions
+		in.KeyMarker, in.VersionIdMarker = &q.After, optional(afterVersion)
 	}
 	out, err := b.client.ListObjectVersions(ctx, in)
 	if err != nil {
