@@ -53,8 +53,9 @@ type python struct {
 	version [2]int
 }
 
+// pythonProbe does not count an empty directory, which removing Debian's python3-venv can leave, as a module.
 const pythonProbe = `import importlib.util, sys
-print(*sys.version_info[:2], all(map(importlib.util.find_spec, ["venv", "ensurepip"])))
+print(*sys.version_info[:2], all(spec and spec.origin for spec in map(importlib.util.find_spec, ["venv", "ensurepip"])))
 print(getattr(sys, "_base_executable", sys.executable))`
 
 // findPython returns the interpreter that --python names, or else the preferred one if it exists, or else the default.
