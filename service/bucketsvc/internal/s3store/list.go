@@ -135,10 +135,10 @@ func (b *Bucket) withoutEmptyFolders(ctx context.Context, folders []string) ([]s
 
 // nextMarker returns where a truncated listing continues: at the entry that the store has listed last. The
 // store's own marker only helps to find that entry, because SeaweedFS puts it in the wrong folder if the prefix
-// does not end in a slash, and MinIO adds a suffix.
+// does not end in a slash. MinIO's marker is kept: it has a suffix in brackets, without which MinIO can skip keys.
 func (b *Bucket) nextMarker(s scope, listed []string, marker string) (string, error) {
 	switch {
-	case len(listed) == 0:
+	case len(listed) == 0, slices.ContainsFunc(listed, func(entry string) bool { return strings.HasPrefix(marker, entry+"[") }):
 	case s.delimiter == nil:
 		marker = listed[len(listed)-1]
 	default:

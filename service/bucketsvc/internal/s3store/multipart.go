@@ -140,7 +140,7 @@ func (b *Bucket) PutPart(ctx context.Context, u store.Upload, number int, body s
 	if err != nil {
 		return p, err
 	}
-	in.Body = content
+	in.Body = content.body()
 	out, err := b.client.UploadPart(ctx, in, streamed)
 	if p.Digest, err = content.finish(b.translate(err)); err != nil {
 		return p, err

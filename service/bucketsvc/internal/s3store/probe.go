@@ -132,6 +132,7 @@ func (s *Store) probe(ctx context.Context, f *feature) (honored bool, err error)
 	if err != nil {
 		return false, err
 	}
+	b.client = s.background // it retries, and MinIO closes the connection after a failed condition
 	key := probesFolder + rand.Text()
 	if err := b.putBytes(ctx, key, []byte("x")); errors.Is(err, store.ErrNoBucket) {
 		s.privateExists.Store(false)

@@ -2,24 +2,23 @@ package s3store
 
 import (
 	"context"
-	"errors"
+	"net/http"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-
-	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
 )
 
 // Versioning and default encryption are the only settings that reach the store, and only those of a real
 // bucket. The store is then their only record. A setter returns false if the setting has no effect there.
 
-// ifSupported turns the error of a call that the store does not implement into nil.
+// ifSupported returns nil in place of the error of a store that lacks a call, or rejects a valid setting.
 func (b *Bucket) ifSupported(err error) error {
-	if err = b.translate(err); errors.Is(err, backend.ErrUnsupported) || errors.Is(err, backend.ErrDeleteMarker) { // MethodNotAllowed
+	switch statusOf(err) {
+	case http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusNotImplemented:
 		return nil
 	}
-	return err
+	return b.translate(err)
 }
 
 // Versioning returns Enabled, Suspended or "".

@@ -33,8 +33,6 @@ const (
 
 // upload is a body on its way to the store. The HTTP client may still read it after the response has come.
 type upload struct {
-	size int64
-
 	mu       sync.Mutex
 	verifier *backend.Verifier
 	from     io.Reader // nil after finish
@@ -47,7 +45,7 @@ func newUpload(body store.Body) (u *upload, known store.Digest, err error) {
 		return nil, known, backend.ErrNoLength
 	}
 	v := backend.Verify(body)
-	u = &upload{size: body.Size, verifier: v, from: v}
+	u = &upload{verifier: v, from: v}
 	if body.Size <= smallBody {
 		data, err := io.ReadAll(v)
 		u.from = bytes.NewReader(data)
@@ -67,6 +65,14 @@ func (u *upload) Read(p []byte) (int, error) {
 	}
 	u.begun = true
 	return u.from.Read(p)
+}
+
+// body returns what to give the SDK, which can send a small body again.
+func (u *upload) body() io.Reader {
+	if small, ok := u.from.(*bytes.Reader); ok {
+		return small
+	}
+	return u
 }
 
 // finish ends all reading. It returns the checksum, and the body's own error in preference to err.
@@ -148,7 +154,7 @@ func (b *Bucket) Put(ctx context.Context, key string, body store.Body, a store.A
 	if err != nil {
 		return info, err
 	}
-	in.Body = u
+	in.Body = u.body()
 	out, err := b.client.PutObject(ctx, in, streamed, withHeaders(headers))
 	if info.Digest, err = u.finish(b.translate(err)); err != nil {
 		return info, err
