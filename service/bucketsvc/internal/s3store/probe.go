@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -100,8 +101,14 @@ func encryption(algorithm, kmsKey string) *feature {
 		} else if err != nil {
 			return false, b.translate(err)
 		}
-		out, err := b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &b.at.Bucket, Key: key})
-		return err == nil && string(out.ServerSideEncryption) == algorithm, b.translate(err)
+		// If its volume servers use TLS, SeaweedFS 4.18 stores encrypted objects but cannot return ranges of them.
+		out, err := b.client.GetObject(ctx, &s3.GetObjectInput{Bucket: &b.at.Bucket, Key: key, Range: aws.String("bytes=0-0")})
+		if err != nil {
+			return false, b.translate(err)
+		}
+		defer out.Body.Close()
+		body, err := io.ReadAll(io.LimitReader(out.Body, 2))
+		return err == nil && string(body) == "x" && string(out.ServerSideEncryption) == algorithm, nil
 	}}
 }
 
