@@ -16,6 +16,8 @@ const (
 	shardsPage = "ListShards"
 	// maxShards is how many shards one page holds at most.
 	maxShards = 1000
+	// noListing is AWS's message for a request that names no stream.
+	noListing = "Either NextToken or StreamName should be provided."
 )
 
 // shardFilters are the filters by name.
@@ -88,7 +90,7 @@ func (s service) shardsPage(ctx context.Context, r *awsapi.Request) (listing, er
 		return s.nextShards(r, r.Text("NextToken"))
 	}
 	if !named {
-		return listing{}, awsapi.InvalidArgument("Either NextToken or StreamName should be provided.")
+		return listing{}, awsapi.InvalidArgument(noListing)
 	}
 	name, err := s.stream(r)
 	if err != nil {

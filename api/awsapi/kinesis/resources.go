@@ -31,6 +31,9 @@ func (s service) aboutStreamARN(r *awsapi.Request) (string, error) {
 // aboutPage is for StreamName, StreamARN, and the NextToken that stands for them.
 func (s service) aboutPage(r *awsapi.Request) (string, error) {
 	if !r.Has("NextToken") {
+		if !r.Has("StreamName") && !r.Has("StreamARN") {
+			return "", awsapi.InvalidArgument(noListing)
+		}
 		return s.aboutStream(r)
 	}
 	page, err := s.nextShards(r, r.Text("NextToken"))
