@@ -29,6 +29,9 @@ if EXTERNAL:
 # The node that last served the AWS API on each port.
 NODE_ON_PORT = weakref.WeakValueDictionary()
 
+# The variables with which the CLI verifies the external cluster.
+TRUST = {"RUNNEL_TLS_CA": os.environ["RUNNEL_TLS_CA"]} if EXTERNAL else {}
+
 
 class Node:
     """A runnel process with a data directory of its own: a node, or with --nodes a cluster."""

@@ -93,10 +93,11 @@ kcl() {
 }
 
 run_external_suite() {
+	export SSL_CERT_FILE=$AWS_CA_BUNDLE NODE_EXTRA_CA_CERTS=$AWS_CA_BUNDLE
 	case $1 in
 	python) step "boto3 and the AWS CLI" pytest "$here" --ignore="$here"/{athena,events,kcl,queues,retries} ;;
-	go) step aws-sdk-go-v2 env SSL_CERT_FILE="$AWS_CA_BUNDLE" go test -tags grpcnotrace,clients -count=1 "./$here/..." ;;
-	js) step "aws-sdk-js v3" env NODE_EXTRA_CA_CERTS="$AWS_CA_BUNDLE" node --test "$here/js/" ;;
+	go) step aws-sdk-go-v2 go test -tags grpcnotrace,clients -count=1 "./$here/..." ;;
+	js) step "aws-sdk-js v3" node --test "$here/js/" ;;
 	java)
 		keytool -importcert -noprompt -file "$AWS_CA_BUNDLE" -keystore "$logs/trust.p12" -storepass public
 		step "AWS SDK for Java v2" env JAVA_TOOL_OPTIONS="-Djavax.net.ssl.trustStore=$logs/trust.p12 -Djavax.net.ssl.trustStorePassword=public" \

@@ -1,4 +1,4 @@
-"""Buckets through boto3 and the AWS CLI. The tests start their own nodes."""
+"""Buckets through boto3 and the AWS CLI. The tests start their own nodes, unless the cluster is external."""
 
 import base64
 import datetime
@@ -18,7 +18,7 @@ import pytest
 from botocore.config import Config
 from botocore.exceptions import ClientError
 from conftest import ACCOUNT, new_name, refused, until
-from nodes import running, shared
+from nodes import EXTERNAL, running, shared
 
 MIB = 1 << 20
 LARGE = random.Random(1).randbytes(9 * MIB)  # above the clients' threshold for multipart
@@ -60,9 +60,12 @@ def crc32(data):
 
 
 def begin(url, method="GET", body=None, headers=None):
-    """Sends a request to the loopback address, whatever the URL's host is."""
+    """Sends a request. Without TLS it goes to the loopback address, whatever the URL's host is."""
     parts = urllib.parse.urlsplit(url)
-    connection = http.client.HTTPConnection("127.0.0.1", parts.port, timeout=120)
+    if parts.scheme == "https":
+        connection = http.client.HTTPSConnection(parts.netloc, timeout=120)
+    else:
+        connection = http.client.HTTPConnection("127.0.0.1", parts.port, timeout=120)
     connection.request(method, f"{parts.path}?{parts.query}", body, {"Host": parts.netloc} | (headers or {}))
     return connection
 
@@ -108,7 +111,8 @@ def test_objects(strict, s3, bucket):
     at = {"Bucket": bucket, "Key": key}
     etag = s3.put_object(**at, Body=b"0123456789", ContentType="text/html", Metadata={"some_name": "v"}, Tagging="a=b")["ETag"]
     assert etag == f'"{hashlib.md5(b"0123456789").hexdigest()}"'
-    assert (files(strict) / bucket / key).read_bytes() == b"0123456789"
+    if not EXTERNAL:
+        assert (files(strict) / bucket / key).read_bytes() == b"0123456789"
     head = s3.head_object(**at, ChecksumMode="ENABLED")
     assert (head["ContentType"], head["Metadata"], head["ChecksumCRC32"]) == ("text/html", {"some_name": "v"}, crc32(b"0123456789"))
     assert head["ResponseMetadata"]["HTTPHeaders"]["content-security-policy"] == "sandbox"
@@ -180,7 +184,7 @@ def test_multipart(s3, bucket):
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
 
 
-@pytest.mark.parametrize("style", ["path", "virtual"])
+@pytest.mark.parametrize("style", ["path", pytest.param("virtual", marks=pytest.mark.own_nodes)])
 @pytest.mark.parametrize("version", [None, "s3v4"])  # boto3's default is Signature Version 2
 def test_presigned_urls(strict, bucket, version, style):
     signer = client(strict.endpoint.replace("127.0.0.1", "localhost"), strict.admin, signature_version=version, s3={"addressing_style": style})
@@ -216,6 +220,8 @@ def test_policies_and_audit(strict, s3, bucket):
     result = user.delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": "secret"}, {"Key": "mine/a"}]})
     assert ([(e["Key"], e["Code"]) for e in result["Errors"]], result["Deleted"]) == ([("secret", "AccessDenied")], [{"Key": "mine/a"}])
     assert keys(s3, bucket) == ["secret"]
+    if EXTERNAL:
+        return
     lines = [json.loads(line) for line in strict.audit.read_text().split("\n")[:-1]]
     deletions = {(line["resource"], line["outcome"]) for line in lines if line["msg"] == "s3:DeleteObject"}
     assert {(f"arn:aws:s3:::{bucket}/secret", "AccessDenied"), (f"arn:aws:s3:::{bucket}/mine/a", "ok")} <= deletions
@@ -244,6 +250,11 @@ def test_owners_agree_with_delivery(strict, s3, bucket):
     with refused("BucketAlreadyExists"):
         s3.create_bucket(Bucket="never-created")  # the guest still delivers to it
 
+
+@pytest.mark.own_nodes
+def test_a_folder_is_a_bucket_of_the_cluster(strict, s3):
+    key = new_key(strict, "--for-account", GUEST)
+    guest, firehose = client(strict.endpoint, key, region="us-west-2"), client(strict.endpoint, key, "firehose", "us-west-2")
     (files(strict) / "By-Hand").mkdir()
     (files(strict) / "By-Hand" / "file").touch()
     with refused("BucketAlreadyExists"):

@@ -166,7 +166,8 @@ def test_kinesis(node, kinesis, stream):
 
 
 def test_firehose_in_another_account_and_region(node):
-    name, realm = new_name(), {"region": "eu-west-1", "key": "343434343434"}
+    name, key = new_name(), node.key_of("343434343434")
+    realm = {"region": "eu-west-1", "key": key["id"], "secret": key["secret"]}
     firehose, c = client(node, "firehose", **realm), client(node, **realm)
     firehose.create_delivery_stream(DeliveryStreamName=name, ExtendedS3DestinationConfiguration={
         "BucketARN": "arn:aws:s3:::measured", "RoleARN": "arn:aws:iam::343434343434:role/any", "BufferingHints": {"IntervalInSeconds": 0, "SizeInMBs": 1}})
@@ -184,7 +185,7 @@ def test_firehose_in_another_account_and_region(node):
     assert points(c, of("DeliveryToS3.DataFreshness"))[0]["Unit"] == "Seconds"
     assert c.list_metrics(Namespace="AWS/Kinesis")["Metrics"] == []  # the stream behind it is hidden
     c.put_metric_data(Namespace=name, MetricData=[{"MetricName": "m", "Value": 1}])
-    for other in client(node, region=realm["region"]), client(node, key=realm["key"]):
+    for other in client(node, region=realm["region"]), client(node, key=key["id"], secret=key["secret"]):
         for hidden in of("IncomingBytes"), metric(name):
             assert summary(other, hidden) == other.list_metrics(**hidden)["Metrics"] == []
     firehose.delete_delivery_stream(DeliveryStreamName=name)
@@ -210,7 +211,8 @@ def test_cli(node):
     times = ["--start-time", START.isoformat(), "--end-time", RANGE["EndTime"].isoformat()]
     with started() as process:
         aws = CLI(process, node.endpoints[:1])
-        assert aws("get-caller-identity", service="sts") == {"UserId": "AKIAEXAMPLE", "Account": ACCOUNT, "Arn": f"arn:aws:iam::{ACCOUNT}:user/AKIAEXAMPLE"}
+        user = DEFAULT_KEY["id"]
+        assert aws("get-caller-identity", service="sts") == {"UserId": user, "Account": ACCOUNT, "Arn": f"arn:aws:iam::{ACCOUNT}:user/{user}"}
         aws("put-metric-data", *which, "--value", "3", service="cloudwatch")
         assert aws("list-metrics", *which, service="cloudwatch")["Metrics"] == [metric(namespace)]
         assert aws("get-metric-statistics", *which, *times, "--period", "60", "--statistics", "Sum", service="cloudwatch")["Datapoints"][0]["Sum"] == 3

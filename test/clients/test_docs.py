@@ -20,6 +20,8 @@ from queries import needs_duckdb
 from seaweedfs import seaweedfs
 from walkthrough import ROOT, blocks, command, follow, script
 
+pytestmark = pytest.mark.own_nodes
+
 STARTED = "docs/getting-started.md"
 MIGRATING = "docs/migrating.md"
 PROGRAMS = pathlib.Path(os.environ["RUNNEL_AWS_PYTHON"]).parents[1]
@@ -69,7 +71,6 @@ def test_getting_started_after_the_readme(tmp_path, lost):
     follow_guide(text.replace("\nlost=1\n", f"\nlost={lost}\n"), tmp_path)
 
 
-@pytest.mark.own_nodes
 def test_aws_cli():
     text = block(MIGRATING, "aws kinesis")
     assert "AWS_ENDPOINT_URL=http://127.0.0.1:4567" in text
@@ -102,7 +103,6 @@ def numbers(text):
     return sorted(json.loads(line)["id"] for line in text.splitlines())
 
 
-@pytest.mark.own_nodes
 @pytest.mark.skipif(not shutil.which("weed"), reason="needs SeaweedFS: micromamba create -p DIR -c conda-forge seaweedfs")
 def test_s3():
     page = (ROOT / STARTED).read_text()
@@ -118,7 +118,6 @@ def test_s3():
         until(lambda: numbers(delivered()) == CLICKS)
 
 
-@pytest.mark.own_nodes
 def test_postgresql(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with postgres() as (address, user, password), running() as node:
@@ -130,7 +129,6 @@ def test_postgresql(tmp_path, monkeypatch):
         until(lambda: query("shop", "TABLE clicks") == "1|home\n")
 
 
-@pytest.mark.own_nodes
 def test_function(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     install, *prepare, put, show = block("docs/delivery/processing.md", "cat >capitals.json").splitlines()

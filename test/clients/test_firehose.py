@@ -1,5 +1,6 @@
 """Delivery streams with boto3's firehose client: all 12 operations, and what arrives."""
 
+import contextlib
 import gzip
 import pathlib
 
@@ -7,7 +8,7 @@ import pytest
 from aws_kinesis_agg.aggregator import RecordAggregator
 
 from conftest import ACCOUNT, new_name, refused, until
-from nodes import running
+from nodes import EXTERNAL, running
 
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/any"
 DESTINATION = "destinationId-000000000001"
@@ -57,9 +58,15 @@ def from_stream(name):
 
 def objects(node, name):
     """What the objects of a bucket hold, by their names."""
-    top = pathlib.Path(node.directory, "data", "delivery", name)
-    return {str(p.relative_to(top)): gzip.decompress(p.read_bytes()) if p.suffix == ".gz" else p.read_bytes()
-            for p in top.rglob("*") if p.is_file()}
+    if EXTERNAL:
+        s3, stored = node.client("s3"), {}
+        with contextlib.suppress(s3.exceptions.NoSuchBucket):
+            keys = [entry["Key"] for entry in s3.list_objects_v2(Bucket=name).get("Contents", [])]
+            stored = {key: s3.get_object(Bucket=name, Key=key)["Body"].read() for key in keys}
+    else:
+        top = pathlib.Path(node.directory, "data", "delivery", name)
+        stored = {str(p.relative_to(top)): p.read_bytes() for p in top.rglob("*") if p.is_file()}
+    return {key: gzip.decompress(data) if key.endswith(".gz") else data for key, data in stored.items()}
 
 
 def lines(node, name):

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from conftest import until
-from nodes import shared
+from nodes import TRUST, shared
 from test_bucket_settings import REGION, World
 from test_buckets import new_key
 from test_cli import CLI, started
@@ -26,7 +26,7 @@ def credentials(w):
 
 def begin(w, *arguments):
     environment = credentials(w) | {"RUNNEL_ENDPOINT": w.node.grpcs[1], "RUNNEL_REGION": REGION, "RUNNEL_CONFIG": os.devnull}
-    return subprocess.Popen([os.environ["RUNNEL"], "job", *arguments], env=environment, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    return subprocess.Popen([os.environ["RUNNEL"], "job", *arguments], env=environment | TRUST, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
 
 def job(w, *arguments, code=0):

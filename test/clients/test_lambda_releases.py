@@ -197,7 +197,7 @@ def test_settings_are_returned(api):
     assert "VpcConfig" not in api.update_function_configuration(FunctionName=name, VpcConfig={"SubnetIds": [], "SecurityGroupIds": []})
 
 
-@pytest.mark.parametrize("runtime", ["python3.14", "nodejs6.10"])
+@pytest.mark.parametrize("runtime", ["python3.14", pytest.param("nodejs6.10", marks=pytest.mark.own_nodes)])
 def test_json_logs(owner, api, runtime):
     code = returning("print('plain'), logging.info('dropped'), logging.error('a\\n' * 9000)")
     if runtime.startswith("node"):

@@ -109,6 +109,7 @@ def test_managed_policy(iam):
         iam.get_policy(PolicyArn=arn)
 
 
+@pytest.mark.own_nodes
 def test_a_session_carries_its_account_outside_strict_mode(node):
     anyone, name = {"id": "anyone", "secret": "any"}, new_name()
     role = client(node, anyone | {"id": GUEST}, "iam").create_role(RoleName=name, Path="/app/", AssumeRolePolicyDocument=trust(GUEST))["Role"]

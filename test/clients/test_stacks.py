@@ -70,6 +70,7 @@ def test_init_is_repeatable(tmp_path):
     assert not in_clear_text(tmp_path / "backup")
 
 
+@pytest.mark.own_nodes
 def test_ephemeral_keeps_nothing(tmp_path):
     (temporary := tmp_path / "tmp").mkdir()
     command, env = [os.environ["RUNNEL"], "dev", "--ephemeral", *PORTS], {**os.environ, "TMPDIR": str(temporary)}

@@ -6,6 +6,7 @@ import time
 import pytest
 
 from conftest import ACCOUNT, active, is_open, new_name, ranges, refused, shards_of, tiles, unless_over, until
+from nodes import EXTERNAL
 
 
 def arn(name):
@@ -91,7 +92,9 @@ def test_by_arn(kinesis, stream):
     active(kinesis, name)
     with refused("InvalidArgumentException", "StreamARN and StreamName must name the same stream."):
         kinesis.describe_stream(**where, StreamName="other")
-    with refused("ResourceNotFoundException", f"Stream {name} under account 123456789012 not found."):
+    # Strict mode denies the call before it looks for the stream.
+    error = ("AccessDeniedException",) if EXTERNAL else ("ResourceNotFoundException", f"Stream {name} under account 123456789012 not found.")
+    with refused(*error):
         kinesis.describe_stream(StreamARN=arn(name).replace(ACCOUNT, "123456789012"))
     kinesis.delete_stream(**where)
 

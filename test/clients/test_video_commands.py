@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 from conftest import new_name, until
-from nodes import shared
+from nodes import TRUST, shared
 from test_bucket_settings import REGION, World
 from video import encode, ffmpeg, frames, split
 
@@ -23,7 +23,7 @@ def w():
 def begin(w, *arguments):
     environment = {"AWS_ACCESS_KEY_ID": w.key["id"], "AWS_SECRET_ACCESS_KEY": w.key["secret"],
                    "RUNNEL_ENDPOINT": w.node.grpc, "RUNNEL_REGION": REGION, "RUNNEL_CONFIG": os.devnull}
-    return subprocess.Popen([os.environ["RUNNEL"], *arguments], env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    return subprocess.Popen([os.environ["RUNNEL"], *arguments], env=environment | TRUST, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
 
 def finish(process, media=b"", code=0):
@@ -58,7 +58,7 @@ def test_job_finds_the_aws_port(w):
 
 @pytest.mark.parametrize("command", ["video", "job"])
 def test_missing_key_is_named(w, command):
-    result = subprocess.run([os.environ["RUNNEL"], command, "list", "--endpoint", w.node.grpc], env={"RUNNEL_CONFIG": os.devnull},
+    result = subprocess.run([os.environ["RUNNEL"], command, "list", "--endpoint", w.node.grpc], env={"RUNNEL_CONFIG": os.devnull} | TRUST,
                             capture_output=True, timeout=120, check=False)
     assert result.returncode == 1 and b"requires an access key" in result.stderr
 

@@ -8,6 +8,8 @@ import urllib.parse
 
 import pytest
 
+pytestmark = pytest.mark.own_nodes  # the requests have no valid signature and no TLS
+
 SIGNED = {
     "Content-Type": "application/x-amz-json-1.1",
     "Authorization": "AWS4-HMAC-SHA256 Credential=A/20261104/us-east-1/kinesis/aws4_request, SignedHeaders=host;x-amz-date, Signature=0",
