@@ -43,7 +43,7 @@ RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' 
 faults cluster growth bench-growth tier delivery sql-kills queue-kills trigger-kills query-kills video-kills bench-video bench-query delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
 
 .PHONY: build run demo test test-integration test-all test-changed test-parts test-full test-real test-release test-drift race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster tier delivery sql-kills delivery-java torture ci tools clean planted \
-	growth figures bench-growth bench-sql bench-queue bench-mirror queue-kills trigger-kills query-kills video-kills bench-video bench-query bench-trino bench-jobs image-duckdb image dist test-package test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
+	growth figures bench-growth bench-sql bench-queue bench-mirror queue-kills trigger-kills query-kills video-kills bench-video bench-query bench-trino bench-jobs image-duckdb image dist test-package test-production test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
 
 build: ## the one binary, as it ships
 	CGO_ENABLED=0 $(GO) build $(SHIPPED) -ldflags "$(LDFLAGS)" -o bin/runnel ./cmd/runnel
@@ -131,6 +131,11 @@ test-deploy: ## the image and the compose cluster in a Docker engine of its own,
 test-package: ## the Debian package on a systemd of its own: its units, a backup, manual pages; root on Debian
 	deploy/package/dist.sh $(VERSION) linux/$(shell $(GO) env GOHOSTARCH)
 	deploy/package/test.sh bin/dist/*.deb
+
+test-production: ## the manual's cluster on three systemd hosts with HAProxy and SeaweedFS: examples, SDKs, a destroyed host; root on Debian
+	test/production/install.sh
+	deploy/package/dist.sh --no-sbom $(VERSION) linux/$(shell $(GO) env GOHOSTARCH)
+	test/production/run.sh bin/dist/*.deb
 
 test-chart: ## the Helm chart, against the types of Kubernetes
 	$(GO) -C deploy/chart/test mod tidy -diff

@@ -293,6 +293,11 @@ var parts = []part{
 		files: []string{"deploy/package", "test/demo", "examples", ".ci/linker"},
 	},
 	{
+		name: "production", about: "the manual's cluster under systemd with HAProxy and SeaweedFS: examples, SDKs, SAM, destroyed hosts",
+		command: "make test-production", packages: []string{"test/clients"}, server: everyService,
+		files: []string{"test/production", "test/clients", "test/deploy", "test/real/jobs", "test/real/spark", "examples", "deploy/package", "deploy/seaweedfs"},
+	},
+	{
 		name: "chart", about: "the Helm chart, also on a Kubernetes control plane",
 		command:  `GOFLAGS="$GOFLAGS $RUNNEL_TOOL_FLAGS" make test-chart; test/real/helm/install.sh; ` + realGo,
 		packages: []string{"test/real/helm"}, files: []string{"deploy/chart", "docs/operations/deploy.md"},

@@ -1,0 +1,35 @@
+"""The stages share one cluster, and run in this order."""
+
+import pytest
+from hosts import NODES, STATE
+
+import cluster
+
+# The SDK suites expect to list only their own resources. The last stage destroys hosts.
+STAGES = ("test_store", "test_sdks", "test_scenarios", "test_operations", "test_host_loss")
+
+
+def pytest_collection_modifyitems(items):
+    items.sort(key=lambda item: STAGES.index(item.module.__name__))
+
+
+@pytest.fixture(scope="session", autouse=True)
+def running_cluster():
+    cluster.ensure()
+
+
+@pytest.fixture(scope="session")
+def app(running_cluster):
+    """The environment of an application with the default rights."""
+    return cluster.application("shop")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport():
+    """Adds the nodes' latest messages to a failure, because the hosts end with the run."""
+    report = yield
+    if report.failed:
+        for node in NODES:
+            if (STATE / "hosts" / node.name).exists():
+                report.sections.append((node.name, node.run("journalctl", "--unit", "runnel", "--lines", "20", "--no-pager")))
+    return report

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Downloads what the hosts of run.sh install, into bin/production, and installs the clients that run against them.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+to=$PWD/bin/production
+
+missing=()
+need() { command -v "$1" >/dev/null || missing+=("${@:2}"); }
+need systemctl systemd
+need pgrep procps
+need ip iproute2
+need chattr e2fsprogs
+need curl curl
+need ffmpeg ffmpeg
+/usr/bin/python3 -c 'import ensurepip, pip' 2>/dev/null || missing+=(python3-venv python3-pip)
+if [ ${#missing[@]} -gt 0 ] || [ ! -d "$to/debs" ]; then
+	apt-get update -q
+	apt-get install -qy --no-install-recommends "${missing[@]}"
+fi
+# These would start their services if they were installed on this machine.
+for package in etcd-server etcd-client haproxy; do
+	mkdir -p "$to/debs/$package/partial"
+	compgen -G "$to/debs/$package/*.deb" >/dev/null ||
+		apt-get install -qqy --download-only --reinstall --no-install-recommends -o "Dir::Cache::archives=$to/debs/$package" "$package"
+done
+[ -x "$to/seaweedfs/bin/weed" ] || micromamba create -y -q -p "$to/seaweedfs" -c conda-forge seaweedfs=4.18
+
+test/clients/install.sh python go js java
+test/deploy/install.sh
+test/real/spark/install.sh # also PostgreSQL, and hadoop-aws in Maven's local repository
+
+# The hosts reach no registry, so the test serves this folder as their mirror.
+pins=test/real/spark/requirements.txt
+if ! cmp -s "$pins" "$to/mirror/requirements.txt"; then
+	rm -rf "$to/mirror"
+	/usr/bin/python3 -m venv "$to/pip"
+	"$to/pip/bin/pip" wheel -q --disable-pip-version-check --wheel-dir "$to/mirror/wheels" -r "$pins"
+	ln -s "$HOME/.m2/repository" "$to/mirror/maven"
+	cp "$pins" "$to/mirror"
+fi

@@ -1,0 +1,92 @@
+"""The promises of docs/operations/seaweedfs.md that hold while all hosts are up."""
+
+import contextlib
+import http.client
+import re
+import socket
+import ssl
+import uuid
+
+import pytest
+import store
+from botocore.exceptions import ClientError
+from hosts import NODES
+
+import cluster
+
+
+@pytest.fixture
+def gateways():
+    """Yields a function that calls the gateway of each host at once, and returns the results."""
+    with contextlib.ExitStack() as stack:
+        hosts = [(stack.enter_context(node.threads()), store.gateway()) for node in NODES]
+        yield lambda call: [future.result() for future in [thread.submit(call, s3) for thread, s3 in hosts]]
+
+
+def new_object():
+    return {"Bucket": "runnel", "Key": f"store-test/{uuid.uuid4()}"}
+
+
+def put(s3, at, **condition):
+    """Writes new content, and returns it with its ETag, or None if the condition has failed."""
+    body = uuid.uuid4().bytes
+    try:
+        return body, s3.put_object(**at, Body=body, **condition)["ETag"]
+    except ClientError as error:
+        assert error.response["Error"]["Code"] in ("PreconditionFailed", "ConditionalRequestConflict")
+        return None
+
+
+def test_one_conditional_write_wins_and_every_gateway_reads_it(gateways):
+    def race(at, **condition):
+        [(body, etag)] = filter(None, gateways(lambda s3: put(s3, at, **condition)))
+        assert gateways(lambda s3: s3.get_object(**at)["Body"].read()) == [body] * 3
+        assert gateways(lambda s3: [o["ETag"] for o in s3.list_objects_v2(Bucket="runnel", Prefix=at["Key"])["Contents"]]) == [[etag]] * 3
+        return etag
+
+    for _ in range(4):
+        at = new_object()
+        race(at, IfMatch=race(at, IfNoneMatch="*"))
+
+
+def status_of(connection):
+    with contextlib.closing(connection):
+        connection.request("GET", "/runnel")
+        return connection.getresponse().status
+
+
+def admits_without_certificate(port):
+    context = ssl.create_default_context(cafile=store.FOLDER / "ca.crt")
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    context.set_alpn_protocols(["h2", "http/1.1"])
+    # A port without TLS raises another error, which fails the test.
+    with socket.create_connection(("127.0.0.1", port), 30) as plain, context.wrap_socket(plain, server_hostname="localhost") as tls:
+        try:
+            tls.recv(1)  # TLS 1.3 rejects a client after its handshake
+        except ssl.SSLError as error:
+            return not re.search("CERTIFICATE_REQUIRED|BAD_CERTIFICATE", error.reason)
+    return True
+
+
+def test_every_port_needs_credentials():
+    node = NODES[0]
+    listening = re.findall(r"(\S+):(\d+) .*\"(?:weed|etcd)\"", node.run("ss", "-Hltnp"))
+    assert {address for address, port in listening if port == "8333"} == {"127.0.0.1"}
+    others = {int(port) for _, port in listening} - {8333}
+    assert others == {8888, 9333, 9340, 9379, 9380, 18333, 18888, 19333, 19340}
+    with node.threads() as thread:
+        assert thread.submit(status_of, http.client.HTTPConnection("127.0.0.1", 8333, timeout=30)).result() == 403
+        assert [port for port in others if thread.submit(admits_without_certificate, port).result()] == []
+
+
+def test_volumes_are_written_synchronously(gateways):
+    gateways(lambda s3: put(s3, new_object()))
+    files = [line for node in NODES for line in node.run("lsattr", "/var/lib/seaweedfs/volume").splitlines()]
+    assert any(line.endswith(".dat") for line in files) and all("S" in line.split()[0] for line in files)
+
+
+def test_an_object_that_asks_for_encryption_is_readable(app):
+    s3, at = cluster.client(app, "s3"), {"Bucket": f"encrypted-{uuid.uuid4()}", "Key": "k"}
+    s3.create_bucket(Bucket=at["Bucket"])
+    s3.put_object(**at, Body=b"0123456789", ServerSideEncryption="AES256")
+    assert s3.get_object(**at, Range="bytes=2-4")["Body"].read() == b"234"
