@@ -12,7 +12,7 @@ source .ci/env
 all=(
 	streams json_puts usual sdk_retries delayed baseline
 	kinesalite delivery fanout replay_peers replay replay_cold replay_large replay_tiered latency growth idle failover
-	key_value tables buckets sql sql_latency sql_scaling queries trino sensors partitions queues functions jobs video mirrors
+	key_value tables buckets served_buckets sql sql_latency sql_scaling queries trino sensors partitions queues functions jobs video mirrors
 	million_partitions stacks start client console repair generator codecs drills
 )
 
@@ -71,6 +71,12 @@ tables() {
 }
 
 buckets() { benchmark "" LargeObject ./service -benchtime 3x; }
+
+served_buckets() {
+	test/clients/install.sh python
+	RUNNEL=$PWD/bin/runnel AWS_ACCESS_KEY_ID=AKIAEXAMPLE AWS_SECRET_ACCESS_KEY=any AWS_DEFAULT_REGION=us-east-1 AWS_EC2_METADATA_DISABLED=true \
+		.ci/isolated bin/clients/python/bin/python -m pytest -q -s -p no:cacheprovider test/clients/bench_served_buckets.py
+}
 
 sql() {
 	test/real/flink/install.sh
