@@ -8,6 +8,7 @@ import subprocess
 import types
 from concurrent.futures import ThreadPoolExecutor
 
+import jmespath
 import pytest
 from botocore.exceptions import ClientError
 from conftest import ACCOUNT, new_name, refused, until
@@ -132,9 +133,9 @@ def test_multipart(served, at):
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=at["Bucket"], Prefix=at["Key"])
 
 
-def test_listings_miss_and_repeat_nothing(served, at):
+def test_listings_are_complete_and_in_order(served, at):
     s3, root, draw = served.s3, at["Key"] + "/", random.Random(1)
-    names = {"/".join(draw.choices(["a", "ab", "a-b", "b"], k=draw.randrange(3)) + [draw.choice(["a.x", "ab.x", "c"])]) for _ in range(40)} | {"b/", "empty/"}
+    names = {"/".join(draw.choices(["a", "ab", "a-b", "a-b.c", "b"], k=draw.randrange(3)) + [draw.choice(["a.x", "ab.x", "c"])]) for _ in range(40)} | {"b/", "empty/"}
     for name in *names, "a/deleted/k":
         s3.put_object(Bucket=at["Bucket"], Key=root + name)
     s3.delete_object(Bucket=at["Bucket"], Key=root + "a/deleted/k")
@@ -147,8 +148,8 @@ def test_listings_miss_and_repeat_nothing(served, at):
             want = {root + prefix + "".join(name[len(prefix):].partition(delimiter or "\0")[:2]) for name in matching}
             for operation, size in ("list_objects", 1), ("list_objects_v2", 3), ("list_objects_v2", 1000), ("list_object_versions", 2):
                 pages = s3.get_paginator(operation).paginate(Bucket=at["Bucket"], Prefix=root + prefix, Delimiter=delimiter, PaginationConfig={"PageSize": size})
-                got = list(pages.search("[Contents[].Key, Versions[].Key, CommonPrefixes[].Prefix][]"))
-                assert sorted(got) == sorted(want), (prefix, delimiter, operation, size)
+                got = [key for page in pages for key in sorted(jmespath.search("[Contents[].Key, Versions[].Key, CommonPrefixes[].Prefix][]", page))]
+                assert got == sorted(want), (prefix, delimiter, operation, size)
 
 
 def test_clients_cannot_leave_their_buckets(served, store, at):
@@ -276,7 +277,7 @@ def test_the_doctor_probes_the_store(served, store):
     findings = json.loads(run("doctor", "--look", "cluster", "--json", "--endpoint", served.grpc).stdout)["findings"]
     said = {result: " ".join(f["seen"] for f in findings if f["check"] == "objects" and f["result"] == result) for result in ("ok", "warn", "fail")}
     assert "conditional uploads" in said["ok"] and "AES256" in said["ok"] and ("versioning" in said["ok"]) == served.real
-    assert "aws:kms" not in said["ok"] and "byte order" in said["warn"] and not said["fail"]
+    assert "aws:kms" not in said["ok"] and ("byte order" in said["warn"]) == served.real and not said["fail"]
     assert [b["Name"] for b in store.list_buckets()["Buckets"]] == [b["Name"] for b in before]
 
 

@@ -94,7 +94,10 @@ func newDeliveryAssignBucket(std cli.Stdio) *cobra.Command {
 
 With --auth strict, only the owner's delivery streams write to a bucket, and those of other
 accounts are paused. An account can claim an empty bucket by itself; use this command for a
-bucket that already has objects.`,
+bucket that already has objects.
+
+With --serve-buckets, this also makes an existing bucket of the object store available to that account's
+clients, with everything in it. Never assign a bucket that holds backups.`,
 		Example: "  runnel delivery assign-bucket analytics 222222222222",
 		Args:    cli.Args(2, 2, "specify a bucket and a 12-digit account ID"),
 	}

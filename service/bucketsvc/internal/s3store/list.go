@@ -32,7 +32,7 @@ func (b *Bucket) scope(q store.Query) (s scope, ok bool, err error) {
 	if q.Delimiter == "/" {
 		s.delimiter = &q.Delimiter
 	}
-	if inRange && q.After != q.Prefix { // SeaweedFS would list another folder; List drops that one key instead
+	if inRange && q.After != q.Prefix { // SeaweedFS would list another folder; listPage drops that one key instead
 		s.marker, err = aws.String(b.at.Prefix+q.After), checkPath(q.After)
 	}
 	// SeaweedFS would take the prefix for the marker's folder, and skip the other keys that begin with it. Those
@@ -71,12 +71,24 @@ func (c *collector) commonPrefixes() []string {
 	return slices.Compact(c.prefixes)
 }
 
-// List implements backend.Bucket. A page may be short, or even empty, without being the last. Each page is
-// sorted, but the pages come in the store's order, which is not byte order in every store.
+// List implements backend.Bucket. A page may be short, or even empty, without being the last. The pages are in
+// byte order unless they come from a bucket with versions in SeaweedFS.
+func (b *Bucket) List(ctx context.Context, q store.Query) (store.Page, error) {
+	page, err := b.listPage(ctx, q)
+	if _, ok, _ := b.scope(q); !ok || err != nil || !b.store.isSeaweedFS.Load() || q.After == "" && page.Next == "" {
+		return page, err
+	}
+	if can, err := b.canWalk(ctx); !can {
+		return page, err
+	}
+	return b.walk(ctx, q)
+}
+
+// listPage returns the store's next page, sorted. The pages come in the store's order.
 //
 // It uses the first version of the call, whose marker is a key. The second version's tokens would hide from
 // the node where a client makes a listing continue.
-func (b *Bucket) List(ctx context.Context, q store.Query) (page store.Page, err error) {
+func (b *Bucket) listPage(ctx context.Context, q store.Query) (page store.Page, err error) {
 	s, ok, err := b.scope(q)
 	if !ok {
 		return page, err
@@ -104,7 +116,8 @@ func (b *Bucket) List(ctx context.Context, q store.Query) (page store.Page, err 
 	}
 	slices.SortFunc(page.Objects, func(a, b store.Info) int { return strings.Compare(a.Key, b.Key) })
 	page.Prefixes = c.commonPrefixes()
-	if s.delimiter != nil && strings.HasPrefix(responseOf(out.ResultMetadata).Header.Get("Server"), "SeaweedFS") {
+	b.store.isSeaweedFS.Store(strings.HasPrefix(responseOf(out.ResultMetadata).Header.Get("Server"), "SeaweedFS"))
+	if s.delimiter != nil && b.store.isSeaweedFS.Load() {
 		if page.Prefixes, err = b.withoutEmptyFolders(ctx, page.Prefixes); err != nil {
 			return page, err
 		}
@@ -161,11 +174,11 @@ func (b *Bucket) each(ctx context.Context, prefix string) iter.Seq2[store.Info, 
 	return b.entries(ctx, store.Query{Prefix: prefix})
 }
 
-// entries yields the objects of all pages, and their common prefixes as objects with only a key.
+// entries yields the objects of all pages in no particular order, and their common prefixes as objects with only a key.
 func (b *Bucket) entries(ctx context.Context, q store.Query) iter.Seq2[store.Info, error] {
 	return func(yield func(store.Info, error) bool) {
 		for q.Limit = maxPage; ; {
-			page, err := b.List(ctx, q)
+			page, err := b.listPage(ctx, q)
 			if err != nil {
 				yield(store.Info{}, err)
 				return

@@ -56,6 +56,7 @@ type Store struct {
 	client, background *s3.Client
 
 	privateExists atomic.Bool
+	isSeaweedFS   atomic.Bool // by the latest listing
 	probes        recent.Map[string, verdict]
 	probing       singleflight.Group
 }
