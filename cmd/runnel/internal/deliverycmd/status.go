@@ -125,7 +125,7 @@ to the error output and why, and the first 100 bytes of the latest failed record
 		if err := t.Flush(); err != nil {
 			return err
 		}
-		if note := backlogNote(&d); note != "" {
+		if note := backlogNote(&d); note != "" && (v.DeadLetters == nil || v.DeadLetters.Problem == "") { // the cap explains more
 			r.Say("%s", note)
 		}
 		if v.DeadLetters.show(r); v.Node == nil {
