@@ -80,8 +80,5 @@ func (s *Service) openInLake(ctx context.Context, account, name string) (lake.Bu
 	if !ok {
 		return nil, errors.New("the object store cannot describe its objects")
 	}
-	if served := s.buckets.Remote; served != nil {
-		browser = served.Bucket(name).Browser(browser)
-	}
 	return lake.Remote(browser), nil
 }

@@ -1,11 +1,14 @@
 """The S3 API over a real object store, SeaweedFS, with TLS and strict auth. The tests start their own nodes."""
 
 import gzip
+import http.client
 import json
 import os
 import random
+import ssl
 import subprocess
 import types
+import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
 import jmespath
@@ -206,6 +209,64 @@ def test_only_created_and_assigned_buckets_are_served(served, store, tmp_path):
     guest.delete_object(Bucket=name, Key="k")
     guest.delete_bucket(Bucket=name)
     s3.create_bucket(Bucket=name)
+
+
+def begin_upload(s3, tls, at, size):
+    """Returns a connection on which the node is waiting for the body of a PUT."""
+    url = urllib.parse.urlsplit(s3.generate_presigned_url("put_object", at))
+    connection = http.client.HTTPSConnection(url.netloc, context=ssl.create_default_context(cafile=tls.ca), timeout=60)
+    connection.request("PUT", f"{url.path}?{url.query}", headers={"Content-Length": str(size), "Expect": "100-continue"})
+    assert connection.sock.recv(100) == b"HTTP/1.1 100 Continue\r\n\r\n"
+    return connection
+
+
+def test_a_late_upload_misses_the_next_owner_of_its_bucket(served, tls):
+    guest, at = served.connect(new_key(served, "--for-account", GUEST)), {"Bucket": new_name("reused"), "Key": "k"}
+    guest.create_bucket(Bucket=at["Bucket"])
+    late = begin_upload(guest, tls, at, 4)
+    guest.delete_bucket(Bucket=at["Bucket"])
+    served.s3.create_bucket(Bucket=at["Bucket"])
+    served.s3.put_object(**at, Body=b"mine")
+    late.send(b"late")
+    assert (late.getresponse().status, content(served.s3, *at.values())) == (404, b"mine")
+
+
+def test_slow_transfers_hold_up_only_their_account(served, tls, at):
+    guest, bucket = served.connect(new_key(served, "--for-account", GUEST)), new_name("slow")
+    guest.create_bucket(Bucket=bucket)
+    slow = [begin_upload(guest, tls, {"Bucket": bucket, "Key": "k"}, 1) for _ in range(192)]
+    with refused("SlowDown"):
+        content(guest, bucket, "k")
+    assert keys(guest, bucket) == []
+    served.s3.put_object(**at, Body=b"x")
+    for connection in slow:
+        connection.close()
+
+
+def test_queries_fail_on_keys_that_cannot_be_served(served, tmp_path):
+    (tmp_path / "key").write_text(json.dumps(served.admin))
+    table = f"CREATE EXTERNAL TABLE t (n int) PARTITIONED BY (p string) STORED AS PARQUET LOCATION 's3://{served.bucket}/t/'"
+    result = run("query", f"{table}; INSERT INTO t VALUES (1, 'app.versions')", "--key", tmp_path / "key", "--endpoint", served.grpc)
+    assert result.returncode != 0 and "*.versions" in result.stderr
+
+
+def test_keys_that_cannot_be_served_and_another_store(tmp_path):
+    """Runnel's own directory stands in for a store that, like Amazon S3, has keys with backslashes."""
+    with running() as first, running() as second:
+        for other in first, second:
+            client(other.endpoint).create_bucket(Bucket="existing")
+            for key in "t/a", "t/b\\c", "t/d":
+                client(other.endpoint).put_object(Bucket="existing", Key=key, Body=b"1")
+        flags = "--data-dir", tmp_path, "--serve-buckets", "--delivery-to"
+        with running(*flags, f"s3://?region=us-east-1&endpoint={first.endpoint}") as node:
+            runnel(node, "delivery", "assign-bucket", "existing", ACCOUNT)
+            pages = client(node.endpoint).get_paginator("list_objects_v2").paginate(Bucket="existing", PaginationConfig={"PageSize": 2})
+            assert list(pages.search("Contents[].Key")) == ["t/a", "t/d"]
+            result = run("query", "CREATE EXTERNAL TABLE t (n int) LOCATION 's3://existing/t/'; SELECT * FROM t", "--endpoint", node.grpc)
+            assert result.returncode != 0 and "rename it" in result.stderr
+        with running(*flags, f"s3://?region=us-east-1&endpoint={second.endpoint}") as node, refused("ServiceUnavailable") as caught:
+            keys(client(node.endpoint), "existing")
+        assert "not the store in which the bucket was created" in str(caught.value)
 
 
 def test_backups_stay_out_of_served_buckets(served, store):

@@ -6,13 +6,13 @@
 package s3
 
 import (
-	"strings"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
+	"strings"
 	"sync/atomic"
 	"time"
 

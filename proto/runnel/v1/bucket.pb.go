@@ -840,7 +840,7 @@ func (x *DescribeBucketStorageResponse) GetFailure() string {
 type StoreFeature struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// What users meet because the store lacks the feature. Empty if the store has it.
+	// The consequence for users if the store lacks the feature. Empty if the store has it.
 	Lacking       string `protobuf:"bytes,2,opt,name=lacking,proto3" json:"lacking,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

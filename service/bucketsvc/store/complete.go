@@ -28,7 +28,7 @@ func (b *Bucket) Complete(ctx context.Context, key, id string, c Completion) (In
 	if err != nil {
 		o, failed := b.Open(key)
 		o.Close()
-		if failed != nil || o.UploadID != id || o.ETag != c.ETagOfObject() {
+		if failed != nil || o.UploadID != id || o.ETag != c.etag() {
 			return Info{}, err
 		}
 		if err := b.store.syncPath(b.dir, folderOf(key)); err != nil {
@@ -95,8 +95,8 @@ func (c Completion) Describe(u Upload, stored func(number int) (Part, error)) (i
 	return info, parts, err
 }
 
-// ETagOfObject returns the ETag of the object that consists of c.Parts.
-func (c Completion) ETagOfObject() string {
+// etag returns the ETag of the object that consists of c.Parts.
+func (c Completion) etag() string {
 	h := md5.New()
 	for _, p := range c.Parts {
 		sum, _ := hex.DecodeString(p.ETag) // a malformed ETag gives a result that matches nothing
@@ -110,7 +110,7 @@ func describeParts(u Upload, parts []Part, c Completion) (Info, error) {
 	if u.Algorithm == "" && c.Algorithm != "" { // the parts may have been sent with that checksum anyway
 		u.Algorithm, u.FullObject = c.Algorithm, !strings.Contains(c.Checksum, "-")
 	}
-	info := Info{Key: u.Key, Attributes: u.Attributes, UploadID: u.ID, Digest: Digest{ETag: c.ETagOfObject(), Algorithm: u.Algorithm}}
+	info := Info{Key: u.Key, Attributes: u.Attributes, UploadID: u.ID, Digest: Digest{ETag: c.etag(), Algorithm: u.Algorithm}}
 	sums := make([]checksum.Part, len(parts))
 	for i, p := range parts {
 		if u.Algorithm != "" && p.Algorithm != u.Algorithm {

@@ -62,7 +62,7 @@ CLI.`,
 	r.Bind(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		to, err := location.Open(ctx, args[0])
 		if err == nil {
-			err = refuseServed(ctx, c, args[0], to)
+			err = refuseServed(ctx, c, args[0], to, r.Err)
 		}
 		if err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/runnel-io/runnel/backup"
@@ -17,7 +18,7 @@ import (
 //
 // Names cannot decide that: one store may have several endpoints, and another store may have a bucket of the
 // same name. So if the names match, it writes a marker to the location, and the node looks for it.
-func refuseServed(ctx context.Context, c *client.Client, location string, to backup.Place) error {
+func refuseServed(ctx context.Context, c *client.Client, location string, to backup.Place, warnings io.Writer) error {
 	at, inS3 := s3folder.Parse(location)
 	if !inS3 {
 		return nil
@@ -25,8 +26,11 @@ func refuseServed(ctx context.Context, c *client.Client, location string, to bac
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	node, req := runnelv1.NewBucketServiceClient(c.ReadConn()), &runnelv1.DescribeBucketStorageRequest{Location: at.String()}
-	if storage, err := node.DescribeBucketStorage(ctx, req); err != nil || !storage.GetExposed() {
-		return nil //nolint:nilerr // an older node, a disabled service or a narrow policy must not stop backups; objectsWarning reports it
+	if storage, err := node.DescribeBucketStorage(ctx, req); !storage.GetExposed() {
+		if err != nil { // an older node, a failed bucket service or a narrow policy must not stop backups
+			fmt.Fprintf(warnings, "Cannot check that %s is outside the buckets that the cluster serves, where clients could read it: %v\n", at, err)
+		}
+		return nil
 	}
 	req.Marker = "marker-" + rand.Text()
 	if err := to.Put(ctx, req.Marker, []byte("x")); err != nil {

@@ -148,7 +148,7 @@ func (r *Registry) OpenUnchecked(name string) (backend.Bucket, error) {
 	return backend.Directory{Bucket: b}, err
 }
 
-// OpenArchive opens a bucket of any object store for an account, as delivery uses it.
+// OpenArchive opens a bucket of any object store for the queries of an account.
 func (r *Registry) OpenArchive(ctx context.Context, account, name string) (destination.Archive, error) {
 	if strings.Trim(name, ".") == "" || strings.Contains(name, "/") { // in a URL's path, it would select another bucket
 		return nil, store.ErrNoBucket
@@ -156,11 +156,14 @@ func (r *Registry) OpenArchive(ctx context.Context, account, name string) (desti
 	if err := r.Delivery.AwaitSharedBuckets(ctx); err != nil {
 		return nil, err
 	}
-	check := r.claimFor
 	if r.Remote != nil {
-		check = r.servedClaim
+		c, err := r.servedClaim(ctx, account, name)
+		if err != nil {
+			return nil, err
+		}
+		return r.Remote.ForQueries(name, func(context.Context) error { return r.unchanged(name, c) }), nil
 	}
-	if _, err := check(ctx, account, name); err != nil {
+	if _, err := r.claimFor(ctx, account, name); err != nil {
 		return nil, err
 	}
 	return r.Delivery.Archive(name)

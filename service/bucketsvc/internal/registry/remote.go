@@ -20,9 +20,10 @@ import (
 // Claim.Store when it rewrites a claim.
 const servedVersion = 7
 
-// serves reports whether c, the claim on name, is that of a served bucket.
+// serves reports whether c, the claim on name, is that of a served bucket. Before the bucket is used,
+// s3store.Store.Confirm must also succeed.
 func (r *Registry) serves(name string, c bucketclaim.Claim) bool {
-	return created(name, c) && c.Store == r.Remote.ID() && !r.Remote.Reserved(name)
+	return created(name, c) && r.Remote.Names(c.Store) && !r.Remote.Reserved(name)
 }
 
 func (r *Registry) openRemote(ctx context.Context, account, name string) (*Bucket, error) {
@@ -31,6 +32,7 @@ func (r *Registry) openRemote(ctx context.Context, account, name string) (*Bucke
 		return nil, err
 	}
 	b := r.Remote.Bucket(name)
+	b.StillOpen = func() error { return r.unchanged(name, c) }
 	return &Bucket{Bucket: b, Definition: r.define(name, c), Remote: b, wasCreated: true}, nil
 }
 
@@ -42,7 +44,20 @@ func (r *Registry) servedClaim(ctx context.Context, account, name string) (bucke
 	if (err == nil || errors.Is(err, ErrForeign)) && !r.serves(name, c) {
 		err = store.ErrNoBucket
 	}
-	return c, err
+	if err != nil {
+		return c, err
+	}
+	return c, r.Remote.Confirm(ctx, c.Store)
+}
+
+// unchanged returns store.ErrNoBucket if the bucket that had the claim c has been deleted or reassigned. It does
+// not block: in strict mode, those calls return only when every node knows of them.
+func (r *Registry) unchanged(name string, c bucketclaim.Claim) error {
+	now, err := bucketclaim.Local(r.Env.Broker, name)
+	if err == nil && (now.CreatedMs != c.CreatedMs || now.Account != c.Account) {
+		return store.ErrNoBucket
+	}
+	return err
 }
 
 // createRemote creates the bucket before it writes the claim. A crash in between leaves an empty bucket that is
@@ -56,9 +71,12 @@ func (r *Registry) createRemote(ctx context.Context, d Definition) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*changeTimeout) // the caller must not split the steps
 	defer cancel()
-	made := false
+	made, place := false, ""
 	return retrying(ctx, func() error {
 		c, err := r.newClaim(ctx, d)
+		if err == nil && !made {
+			place, err = r.Remote.Identify(ctx)
+		}
 		if err == nil && !made {
 			err = r.Remote.Bucket(d.Name).Create(ctx)
 		}
@@ -70,7 +88,7 @@ func (r *Registry) createRemote(ctx context.Context, d Definition) error {
 		if err != nil {
 			return err
 		}
-		made, c.Store = true, r.Remote.ID()
+		made, c.Store = true, place
 		return bucketclaim.Set(ctx, r.Env.Broker, d.Name, c)
 	})()
 }
@@ -106,26 +124,31 @@ func (r *Registry) Ensure(ctx context.Context, realm stream.Realm, name string) 
 }
 
 // Adopt implements bucketclaim.Served.
-func (r *Registry) Adopt(ctx context.Context, name string, c *bucketclaim.Claim) error {
+func (r *Registry) Adopt(ctx context.Context, name string, c *bucketclaim.Claim) (err error) {
 	if r.Remote.Reserved(name) || name != strings.ToLower(name) {
 		return stream.Errorf(stream.CodeInvalidArgument,
 			"bucket %s cannot be served: it holds tiered records or the cluster's private objects, or its name is not a valid one in lower case", name)
 	}
-	if c.Store = r.Remote.ID(); !c.Created() {
+	if err := r.Env.Broker.Cluster().RequireVersion(ctx, servedVersion, "a bucket in an object store"); err != nil {
+		return err
+	}
+	if c.Store, err = r.Remote.Identify(ctx); !c.Created() {
 		c.CreatedMs = r.Env.Now().UnixMilli()
 	}
-	return r.Env.Broker.Cluster().RequireVersion(ctx, servedVersion, "a bucket in an object store")
+	return err
 }
 
 // ForDelivery implements bucketclaim.Served.
 func (r *Registry) ForDelivery(name, kmsKey string) destination.Store {
 	return r.Remote.ForDelivery(name, kmsKey, func(ctx context.Context) error {
-		if c, err := bucketclaim.Local(r.Env.Broker, name); err == nil && r.serves(name, c) {
-			return nil
+		c, err := bucketclaim.Local(r.Env.Broker, name)
+		if err != nil || !r.serves(name, c) {
+			c, err = bucketclaim.Get(ctx, r.Env.Broker, name) // the bucket may be new
 		}
-		c, err := bucketclaim.Get(ctx, r.Env.Broker, name) // the bucket may be new
-		if err != nil || r.serves(name, c) {
+		if err != nil {
 			return err
+		} else if r.serves(name, c) {
+			return r.Remote.Confirm(ctx, c.Store)
 		}
 		return &destination.Error{Refused: true, Err: stream.Errorf(stream.CodeNotFound,
 			`bucket %s is not served: create it, or have an operator run "runnel delivery assign-bucket" if the object store has it`, name)}

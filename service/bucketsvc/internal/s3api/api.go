@@ -26,7 +26,8 @@ type API struct {
 	Buckets           *registry.Registry
 	BytesIn, BytesOut prometheus.Counter
 
-	decoding sync.Mutex // held while a large XML document is decoded
+	decoding          sync.Mutex // held while a large XML document is decoded
+	transfers, others admission
 }
 
 type operation struct {
@@ -151,6 +152,11 @@ func (c *call) run(op *operation, known options) (err error) {
 	if c.query, c.header, err = known.read(c.HTTP); err != nil {
 		return err
 	}
+	leave, err := c.admit(op)
+	if err != nil {
+		return err
+	}
+	defer leave()
 	if !op.is(noBucket) {
 		if c.bucket, err = c.open(bucketName(c.HTTP), "X-Amz-Expected-Bucket-Owner"); err != nil {
 			return err

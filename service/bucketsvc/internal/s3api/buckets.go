@@ -59,8 +59,8 @@ func (c *call) headBucket() error {
 
 func (c *call) deleteBucket() error {
 	err := c.Buckets.Delete(c.ctx, c.bucket)
-	if err == nil && c.bucket.Settings[bucketclaim.AccessPolicy] != "" {
-		c.awaitPolicy() // or it could apply to the next bucket of that name
+	if err == nil && (c.bucket.Settings[bucketclaim.AccessPolicy] != "" || c.bucket.Remote != nil) {
+		c.awaitPolicy() // or the policy, or an upload in progress, could reach the next bucket of that name
 	}
 	return err
 }

@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	// maxConnections bounds the file descriptors that the S3 API holds while the store hangs.
-	maxConnections = 256
+	// maxConnections bounds the file descriptors that the S3 API holds while the store hangs. It is well above
+	// what the admitted transfers need, each of which may be a copy with two connections.
+	maxConnections = 1024
 	// maxSilence is below the SDKs' read timeout of a minute, so that clients get an error that names the store.
 	maxSilence = 30 * time.Second
 	// maxCompletion is for CompleteMultipartUpload, which may have to copy every part.

@@ -13,15 +13,29 @@ import (
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
 
-// ForDelivery returns a bucket as delivery and queries use it. Each request fails unless check succeeds.
+// ForDelivery returns a bucket as delivery uses it. Each request fails unless check succeeds.
 func (s *Store) ForDelivery(name, kmsKey string, check func(context.Context) error) destination.Store {
+	return s.checked(name, kmsKey, func(ctx context.Context, parameters any) error {
+		escapeNewKey(parameters)
+		return check(ctx)
+	})
+}
+
+// ForQueries is ForDelivery for a caller that must find what it has written under the same key. It rejects
+// a key that cannot be served, also in a listing.
+func (s *Store) ForQueries(name string, check func(context.Context) error) destination.Browser {
+	objects, _ := destination.AsBrowser(s.checked(name, "", func(ctx context.Context, _ any) error { return check(ctx) })) // S3 always is one
+	return browser{objects, &Bucket{store: s, client: s.background, name: name, at: s.folder(name), strict: true}}
+}
+
+// checked returns a bucket that calls before with the input of each request.
+func (s *Store) checked(name, kmsKey string, before func(ctx context.Context, parameters any) error) destination.Store {
 	client := awss3.New(s.background.Options(), func(o *awss3.Options) {
 		o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
 			return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("CheckServed", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (out middleware.InitializeOutput, m middleware.Metadata, err error) {
-				if err := check(ctx); err != nil {
+				if err := before(ctx, in.Parameters); err != nil {
 					return out, m, err
 				}
-				escapeNewKey(in.Parameters)
 				return next.HandleInitialize(ctx, in)
 			}), middleware.Before)
 		})
@@ -34,9 +48,7 @@ func (s *Store) ForDelivery(name, kmsKey string, check func(context.Context) err
 	return destination.Under(objects, strings.TrimSuffix(at.Prefix, "/"))
 }
 
-// Browser gives objects, a result of ForDelivery for b, the listing of b, which is complete in every store.
-func (b *Bucket) Browser(objects destination.Browser) destination.Browser { return browser{objects, b} }
-
+// browser replaces the listing of package s3, which can be incomplete in SeaweedFS.
 type browser struct {
 	destination.Browser
 	bucket *Bucket
@@ -44,11 +56,11 @@ type browser struct {
 
 func (b browser) Entries(ctx context.Context, prefix string, shallow bool) iter.Seq2[destination.Entry, error] {
 	return func(yield func(destination.Entry, error) bool) {
-		q, background := store.Query{Prefix: prefix}, *b.bucket
-		if background.client = b.bucket.store.background; shallow {
+		q := store.Query{Prefix: prefix}
+		if shallow {
 			q.Delimiter = "/"
 		}
-		for o, err := range background.entries(ctx, q) {
+		for o, err := range b.bucket.entries(ctx, q) {
 			if !yield(destination.Entry{Name: o.Key, Size: o.Size, Modified: o.Modified}, err) {
 				return
 			}

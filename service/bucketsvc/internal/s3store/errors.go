@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/smithy-go"
@@ -38,6 +39,9 @@ var knownErrors = map[string]error{
 	"EntityTooSmall":             store.ErrPartTooSmall,
 	"InvalidPartNumber":          backend.ErrNoPart,
 }
+
+// temporaryCodes come with status 400, although the request is not at fault.
+var temporaryCodes = []string{"RequestTimeout", "ExpiredToken", "InvalidToken", "TokenRefreshRequired"}
 
 // statusOf returns the HTTP status that came with err, or 0.
 func statusOf(err error) int {
@@ -94,7 +98,7 @@ func (s *Store) explainFailures(stack *middleware.Stack) error {
 			err = s.unavailable(err, "the bucket is in another region than --delivery-to names")
 		case status < 400 && code == "":
 			err = s.unavailable(err, fmt.Sprintf("%.200s", rootCause(err)))
-		case status < 400, status >= 500, status == http.StatusRequestTimeout, status == http.StatusTooManyRequests, code == "RequestTimeout":
+		case status < 400, status >= 500, status == http.StatusRequestTimeout, status == http.StatusTooManyRequests, slices.Contains(temporaryCodes, code):
 			err = s.unavailable(err, fmt.Sprintf("it responds with status %d (%.100s)", status, code))
 		}
 		return out, m, err

@@ -20,10 +20,11 @@ const (
 	classHeader      = "x-amz-storage-class"
 	encryptionHeader = "x-amz-server-side-encryption"
 	kmsKeyHeader     = encryptionHeader + "-aws-kms-key-id"
-	// notesHeader holds, URL-encoded, what the store does not keep: a checksum, and encryption headers
-	// that the operator has accepted without effect.
+	// notesHeader holds, URL-encoded, what the store does not keep: a checksum, an upload ID, and encryption
+	// headers that the operator has accepted without effect.
 	notesHeader  = metadataPrefix + "runnel"
 	checksumNote = "checksum"
+	uploadNote   = "upload"
 	// maxMetadata is S3's limit for the names and values of user metadata, which includes the notes.
 	maxMetadata = 2 << 10
 )
@@ -34,17 +35,17 @@ func isPassedOn(name string) bool {
 	return slices.Contains(contentHeaders, name) || name == classHeader || strings.HasPrefix(name, metadataPrefix) || strings.HasPrefix(name, encryptionHeader)
 }
 
-// writeHeaders returns the headers that give a new object its attributes and, if d has one, its checksum.
-func (b *Bucket) writeHeaders(ctx context.Context, a store.Attributes, d store.Digest) (map[string]string, error) {
-	if _, taken := a.Headers[notesHeader]; taken {
+// writeHeaders returns the headers that give a new object the attributes, checksum and upload ID of info.
+func (b *Bucket) writeHeaders(ctx context.Context, info store.Info) (map[string]string, error) {
+	if _, taken := info.Headers[notesHeader]; taken {
 		return nil, stream.Errorf(stream.CodeInvalidArgument, "%s is reserved; give the metadata another name", notesHeader)
 	}
-	encrypts, err := b.Encrypts(ctx, a.Headers[encryptionHeader], a.Headers[kmsKeyHeader])
+	encrypts, err := b.Encrypts(ctx, info.Headers[encryptionHeader], info.Headers[kmsKeyHeader])
 	if err != nil {
 		return nil, err
 	}
 	headers, notes, metadata := map[string]string{}, url.Values{}, len(notesHeader)
-	for name, value := range a.Headers {
+	for name, value := range info.Headers {
 		if strings.HasPrefix(name, encryptionHeader) && !encrypts {
 			notes.Set(name, value)
 		} else if isPassedOn(name) {
@@ -54,14 +55,17 @@ func (b *Bucket) writeHeaders(ctx context.Context, a store.Attributes, d store.D
 			metadata += len(name) + len(value)
 		}
 	}
-	if d.Checksum != "" {
-		notes.Set(checksumNote, d.Algorithm+":"+d.Checksum)
+	if info.Checksum != "" {
+		notes.Set(checksumNote, info.Algorithm+":"+info.Checksum)
+	}
+	if info.UploadID != "" {
+		notes.Set(uploadNote, info.UploadID)
 	}
 	if text := notes.Encode(); text != "" && metadata+len(text) <= maxMetadata {
 		headers[notesHeader] = text
 	}
 	tags := url.Values{}
-	for key, value := range a.Tags {
+	for key, value := range info.Tags {
 		tags.Set(key, value)
 	}
 	if len(tags) > 0 {
@@ -80,6 +84,7 @@ func readHeaders(h http.Header, info *store.Info) {
 	}
 	notes, _ := url.ParseQuery(h.Get(notesHeader)) // another program may have written anything
 	info.Algorithm, info.Checksum, _ = strings.Cut(notes.Get(checksumNote), ":")
+	info.UploadID = notes.Get(uploadNote)
 	for name := range notes {
 		if strings.HasPrefix(name, encryptionHeader) && h.Get(encryptionHeader) == "" {
 			info.Headers[name] = notes.Get(name)

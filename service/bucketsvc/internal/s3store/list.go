@@ -1,7 +1,9 @@
 package s3store
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -33,7 +35,11 @@ func (b *Bucket) scope(q store.Query) (s scope, ok bool, err error) {
 		s.delimiter = &q.Delimiter
 	}
 	if inRange && q.After != q.Prefix { // SeaweedFS would list another folder; listPage drops that one key instead
-		s.marker, err = aws.String(b.at.Prefix+q.After), checkPath(q.After)
+		s.marker = aws.String(b.at.Prefix + q.After)
+	}
+	// A page may end at a key that cannot be served, so a marker is rejected only if it could lead elsewhere.
+	if slices.Contains(strings.FieldsFunc(q.After, func(r rune) bool { return r == '/' || r == '\\' }), "..") {
+		err = keyError("a folder named ..")
 	}
 	// SeaweedFS would take the prefix for the marker's folder, and skip the other keys that begin with it. Those
 	// keys are adjacent in every store, so the listing can use the parent folder, and end at the first other key.
@@ -51,12 +57,16 @@ type collector struct {
 	store.Query
 	bucket   *Bucket
 	prefixes []string
+	skipped  string // a key that cannot be served
 }
 
 // accept returns the key of an entry that belongs in the page by itself, and records its common prefix otherwise.
 func (c *collector) accept(real *string) (string, bool) {
 	key, ok := c.bucket.ownKey(real)
-	if !ok || !strings.HasPrefix(key, c.Prefix) {
+	if !strings.HasPrefix(key, c.Prefix) {
+		return "", false
+	} else if !ok {
+		c.skipped = cmp.Or(key, c.skipped)
 		return "", false
 	}
 	group := c.Group(key)
@@ -89,6 +99,9 @@ func (b *Bucket) List(ctx context.Context, q store.Query) (store.Page, error) {
 // It uses the first version of the call, whose marker is a key. The second version's tokens would hide from
 // the node where a client makes a listing continue.
 func (b *Bucket) listPage(ctx context.Context, q store.Query) (page store.Page, err error) {
+	if err := checkPath(q.Prefix); err != nil && b.strict {
+		return page, err
+	}
 	s, ok, err := b.scope(q)
 	if !ok {
 		return page, err
@@ -115,6 +128,9 @@ func (b *Bucket) listPage(ctx context.Context, q store.Query) (page store.Page, 
 		c.accept(p.Prefix)
 	}
 	slices.SortFunc(page.Objects, func(a, b store.Info) int { return strings.Compare(a.Key, b.Key) })
+	if b.strict && c.skipped != "" {
+		return page, fmt.Errorf("%w: Runnel cannot read the object %.200q; rename it in the object store", store.ErrInvalidKey, c.skipped)
+	}
 	page.Prefixes = c.commonPrefixes()
 	b.store.isSeaweedFS.Store(strings.HasPrefix(responseOf(out.ResultMetadata).Header.Get("Server"), "SeaweedFS"))
 	if s.delimiter != nil && b.store.isSeaweedFS.Load() {

@@ -50,7 +50,9 @@ func (b *Bucket) CreateUpload(ctx context.Context, u store.Upload) (store.Upload
 	if ids, err := b.uploadIDs(ctx); err != nil || len(ids) >= maxUploads {
 		return u, cmp.Or(err, store.ErrUploadLimit)
 	}
-	headers, err := b.writeHeaders(ctx, u.Attributes, store.Digest{})
+	u.Initiated = time.Now().UTC()
+	u.ID = fmt.Sprintf("%016x%s", u.Initiated.UnixNano(), rand.Text())
+	headers, err := b.writeHeaders(ctx, store.Info{Attributes: u.Attributes, UploadID: u.ID})
 	if err != nil {
 		return u, err
 	}
@@ -58,13 +60,11 @@ func (b *Bucket) CreateUpload(ctx context.Context, u store.Upload) (store.Upload
 	if err != nil {
 		return u, b.translate(err)
 	}
-	u.Initiated = time.Now().UTC()
-	u.ID = fmt.Sprintf("%016x%s", u.Initiated.UnixNano(), rand.Text())
 	data, err := json.Marshal(manifest{manifestVersion, aws.ToString(out.UploadId), u})
 	if err != nil {
 		return u, err
 	}
-	return u, private.putBytes(ctx, b.manifestKey(u.ID), data)
+	return u, b.store.privateError(private.putBytes(ctx, b.manifestKey(u.ID), data))
 }
 
 func (b *Bucket) manifest(ctx context.Context, id string) (m manifest, err error) {
@@ -136,7 +136,7 @@ func (b *Bucket) PutPart(ctx context.Context, u store.Upload, number int, body s
 		return p, err
 	}
 	body.Algorithm = cmp.Or(u.Algorithm, body.Algorithm)
-	content, _, err := newUpload(body)
+	content, _, err := b.newUpload(body)
 	if err != nil {
 		return p, err
 	}
@@ -196,12 +196,12 @@ func (b *Bucket) Parts(ctx context.Context, u store.Upload, after, limit int) (p
 	return parts[:min(limit, len(parts))], len(parts) > limit, err
 }
 
-// Complete implements backend.Bucket. A call whose upload is gone succeeds if the object consists of its
-// parts, because clients retry when a response is lost.
+// Complete implements backend.Bucket. A call whose upload is gone succeeds if the object came from that
+// upload, because clients retry when a response is lost.
 func (b *Bucket) Complete(ctx context.Context, key, id string, c store.Completion) (backend.Info, error) {
 	info, err := b.complete(ctx, key, id, c)
 	if uploadID.MatchString(id) && (errors.Is(err, store.ErrNoUpload) || errors.Is(err, errNoParts)) {
-		if o, failed := b.head(ctx, key, ""); failed == nil && o.ETag == c.ETagOfObject() {
+		if o, failed := b.head(ctx, key, ""); failed == nil && o.UploadID == id {
 			return o, nil
 		}
 	}

@@ -33,11 +33,25 @@ const (
 )
 
 // existingPrivate returns the private area, for a caller that can do without it if it does not exist yet.
-func (s *Store) existingPrivate() *Bucket {
+func (s *Store) existingPrivate() *Bucket { return s.privateOf(s.cfg.Cluster()) }
+
+// privateOf returns the private area of a cluster. Its requests are retried, and do not wait for clients' transfers.
+func (s *Store) privateOf(cluster string) *Bucket {
+	b := &Bucket{store: s, client: s.background, at: s3folder.Folder{Bucket: s.root.Bucket, Prefix: s.root.Prefix + privateFolder}}
 	if s.RealBuckets() {
-		return s.Bucket(privateBucketPrefix + s.cfg.Cluster())
+		b.name = privateBucketPrefix + cluster
+		b.at = s.folder(b.name)
 	}
-	return &Bucket{store: s, client: s.client, at: s3folder.Folder{Bucket: s.root.Bucket, Prefix: s.root.Prefix + privateFolder}}
+	return b
+}
+
+// privateError keeps a client from taking the absence of the private area for that of its own bucket.
+func (s *Store) privateError(err error) error {
+	if !errors.Is(err, store.ErrNoBucket) {
+		return err
+	}
+	s.privateExists.Store(false)
+	return s.unavailable(err, "its bucket "+s.existingPrivate().at.Bucket+" does not exist")
 }
 
 // private returns the private area, and creates it if necessary.
@@ -153,7 +167,7 @@ func (s *Store) Sweep(ctx context.Context, now time.Time) error {
 		return err
 	}
 	active := map[string]bool{}
-	var failure error // of one upload, which must not keep the others
+	var failure error // of one upload, which must not keep the others from expiring
 	for o, err := range private.each(ctx, uploadsFolder) {
 		if err != nil {
 			return ifPresent(err)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 	"time"
 
@@ -21,7 +22,7 @@ import (
 
 const (
 	// A verdict is kept for a while, because a store can be upgraded or reconfigured under a running node.
-	// A negative one may also stem from a passing failure.
+	// A negative one may also stem from a temporary failure.
 	keepHonored    = time.Hour
 	keepNotHonored = time.Minute
 	probeTimeout   = time.Minute
@@ -30,7 +31,7 @@ const (
 // feature is something that a store may lack.
 type feature struct {
 	name    string
-	without string // what users then meet
+	without string // the consequence for users
 	// try is given an existing object in the private area, and may change it. It reports whether the
 	// store honors the feature, or returns an error if that could not be found out.
 	try func(ctx context.Context, b *Bucket, key *string) (bool, error)
@@ -85,7 +86,7 @@ func (b *Bucket) tryCompletion(ctx context.Context, key, ifMatch, ifNoneMatch *s
 		})
 	}
 	if err != nil {
-		_, _ = b.client.AbortMultipartUpload(ctx, &s3.AbortMultipartUploadInput{Bucket: bucket, Key: key, UploadId: u.UploadId}) // one byte is at stake
+		_, _ = b.client.AbortMultipartUpload(ctx, &s3.AbortMultipartUploadInput{Bucket: bucket, Key: key, UploadId: u.UploadId}) // at worst, a part of one byte remains
 	}
 	return err
 }
@@ -96,7 +97,8 @@ func encryption(algorithm, kmsKey string) *feature {
 		_, err := b.client.PutObject(ctx, &s3.PutObjectInput{
 			Bucket: &b.at.Bucket, Key: key, Body: strings.NewReader("x"), ServerSideEncryption: types.ServerSideEncryption(algorithm), SSEKMSKeyId: optional(kmsKey),
 		})
-		if statusOf(err) != 0 { // the store has just accepted a plain object, so even a status 500 is about the key
+		// The store has just accepted a plain object, so a status 500 is SeaweedFS's way to say that it has no KMS.
+		if status := statusOf(err); status == http.StatusInternalServerError || status != 0 && !isUnavailable(err) {
 			return false, nil
 		} else if err != nil {
 			return false, b.translate(err)
@@ -139,13 +141,9 @@ func (s *Store) probe(ctx context.Context, f *feature) (honored bool, err error)
 	if err != nil {
 		return false, err
 	}
-	b.client = s.background // it retries, and MinIO closes the connection after a failed condition
 	key := probesFolder + rand.Text()
-	if err := b.putBytes(ctx, key, []byte("x")); errors.Is(err, store.ErrNoBucket) {
-		s.privateExists.Store(false)
-		return false, s.unavailable(err, "its bucket "+b.at.Bucket+" does not exist")
-	} else if err != nil {
-		return false, err
+	if err := b.putBytes(ctx, key, []byte("x")); err != nil {
+		return false, s.privateError(err)
 	}
 	defer b.delete(ctx, backend.Deletion{Ref: backend.Ref{Key: key}}) // Sweep tries again
 	if honored, err = f.try(ctx, b, aws.String(b.at.Prefix+key)); err == nil {
@@ -161,7 +159,7 @@ func (s *Store) probe(ctx context.Context, f *feature) (honored bool, err error)
 // Finding says whether the store has a feature.
 type Finding struct {
 	Name    string
-	Lacking string // what users meet because the store lacks it, or "" if the store has it
+	Lacking string // the consequence for users, or "" if the store has it
 }
 
 // Survey probes all features anew. After an error it returns those that it has probed. It mentions a KMS only

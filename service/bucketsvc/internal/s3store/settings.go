@@ -16,7 +16,9 @@ import (
 func (b *Bucket) ifSupported(err error) error {
 	switch statusOf(err) {
 	case http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusNotImplemented:
-		return nil
+		if !isUnavailable(err) {
+			return nil
+		}
 	}
 	return b.translate(err)
 }

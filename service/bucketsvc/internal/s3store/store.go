@@ -18,6 +18,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"regexp"
 	"strings"
@@ -58,6 +59,7 @@ type Store struct {
 	privateExists atomic.Bool
 	isSeaweedFS   atomic.Bool // by the latest listing
 	probes        recent.Map[string, verdict]
+	confirmed     recent.Map[string, bool]
 	probing       singleflight.Group
 }
 
@@ -67,7 +69,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, errors.New("the URL of the object store is invalid") // err would repeat it
 	}
-	s := &Store{cfg: cfg, probes: recent.Map[string, verdict]{Size: 256}}
+	s := &Store{cfg: cfg, probes: recent.Map[string, verdict]{Size: 256}, confirmed: recent.Map[string, bool]{Size: 256}}
 	s.root, _ = s3folder.Parse(cfg.URL)
 	s.tier, _ = s3folder.Parse(cfg.TierTo)
 	if err := checkPath(s.root.Prefix); err != nil {
@@ -81,10 +83,6 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	s.background, err = s.newClient(ctx, u.Query(), 0)
 	return s, err
 }
-
-// ID identifies the place of the buckets. A name that was served in one place is not served in another,
-// where it may belong to somebody else.
-func (s *Store) ID() string { return s.root.String() }
 
 // Name describes the store for users.
 func (s *Store) Name() string { return s.cfg.Name }
@@ -111,10 +109,17 @@ type Bucket struct {
 	client *s3.Client
 	name   string
 	at     s3folder.Folder
+	strict bool // a listing fails at a key that cannot be served, instead of leaving it out
+
+	// StillOpen, if set, is called before the end of an upload is sent, and fails if the bucket has been
+	// deleted meanwhile. The name may belong to another account by then.
+	StillOpen func() error
 }
 
 // Bucket returns a bucket. The caller must know that it is served.
-func (s *Store) Bucket(name string) *Bucket { return &Bucket{s, s.client, name, s.folder(name)} }
+func (s *Store) Bucket(name string) *Bucket {
+	return &Bucket{store: s, client: s.client, name: name, at: s.folder(name)}
+}
 
 // Close implements backend.Bucket.
 func (*Bucket) Close() error { return nil }
@@ -149,8 +154,11 @@ func (b *Bucket) Create(ctx context.Context) error {
 
 func (b *Bucket) exists(ctx context.Context) (bool, error) {
 	_, err := b.client.HeadBucket(ctx, &s3.HeadBucketInput{Bucket: &b.at.Bucket})
-	if isNotFound(err) {
+	switch status := statusOf(err); {
+	case status == http.StatusNotFound:
 		return false, nil
+	case !b.store.Reserved(b.name) && (status == http.StatusForbidden || status == http.StatusMovedPermanently):
+		return true, nil // Amazon's names are global, and this one is another customer's
 	}
 	return err == nil, b.translate(err)
 }
@@ -169,7 +177,7 @@ func (b *Bucket) Remove(ctx context.Context) error {
 		used, err = b.hasVersions(ctx)
 	}
 	switch {
-	case errors.Is(err, store.ErrNoBucket): // an earlier call has come this far
+	case errors.Is(err, store.ErrNoBucket): // an earlier call has removed it, but not its claim
 		return nil
 	case err != nil:
 		return err

@@ -26,7 +26,7 @@ import (
 const (
 	// smallBody is the size up to which a body is verified before it is sent, so that a checksum from
 	// its trailer can be stored with it.
-	smallBody = 256 << 10
+	smallBody = 64 << 10
 	// parallelRequests limits the requests that one call has in progress.
 	parallelRequests = 16
 )
@@ -40,9 +40,12 @@ type upload struct {
 }
 
 // newUpload also returns the body's checksum if that is known before the body is sent.
-func newUpload(body store.Body) (u *upload, known store.Digest, err error) {
+func (b *Bucket) newUpload(body store.Body) (u *upload, known store.Digest, err error) {
 	if body.Size < 0 {
 		return nil, known, backend.ErrNoLength
+	}
+	if b.StillOpen != nil {
+		body.Reader = io.MultiReader(body.Reader, endCheck(b.StillOpen))
 	}
 	v := backend.Verify(body)
 	u = &upload{verifier: v, from: v}
@@ -56,6 +59,11 @@ func newUpload(body store.Body) (u *upload, known store.Digest, err error) {
 	}
 	return u, known, v.Err()
 }
+
+// endCheck is an empty reader that fails if the function does.
+type endCheck func() error
+
+func (f endCheck) Read([]byte) (int, error) { return 0, cmp.Or(f(), io.EOF) }
 
 func (u *upload) Read(p []byte) (int, error) {
 	u.mu.Lock()
@@ -136,7 +144,7 @@ func (b *Bucket) Put(ctx context.Context, key string, body store.Body, a store.A
 		return info, err
 	}
 	if strings.HasSuffix(key, "/") && body.Size > 0 { // some stores would drop the content
-		return info, keyError("content if it ends with a slash")
+		return info, fmt.Errorf("%w: a key that ends with a slash is a folder and cannot have content", store.ErrInvalidKey)
 	}
 	if in.IfMatch, in.IfNoneMatch, err = b.conditions(ctx, conditionalPut, key, c); err != nil {
 		return info, err
@@ -146,11 +154,11 @@ func (b *Bucket) Put(ctx context.Context, key string, body store.Body, a store.A
 			return info, err
 		}
 	}
-	u, known, err := newUpload(body)
+	u, known, err := b.newUpload(body)
 	if err != nil {
 		return info, err
 	}
-	headers, err := b.writeHeaders(ctx, a, known)
+	headers, err := b.writeHeaders(ctx, store.Info{Attributes: a, Digest: known})
 	if err != nil {
 		return info, err
 	}
