@@ -3,6 +3,7 @@
 //
 //	ROOT/NAME/current -> VERSION    appears only when VERSION is complete
 //	ROOT/NAME/VERSION/              a program, which may record this path in its own files
+//	ROOT/NAME/VERSION.old/          the current program while VERSION is built again
 //	ROOT/NAME/lock                  held while an installation runs
 package installed
 

@@ -33,7 +33,8 @@ func TestOnlyCompleteVersionsAreFound(t *testing.T) {
 		{"b", failure, "a", "a", "a current lock"},
 		{"b", nil, "a", "b", "a b current lock"},
 		{"c", nil, "b", "c", "b c current lock"},
-		{"c", failure, "", "", "b lock"}, // a repair
+		{"c", failure, "c.old", "c", "b c current lock"}, // a repair
+		{"c", nil, "c.old", "c", "c current lock"},
 	} {
 		found := func() string { return strings.TrimPrefix(Find(name), u.dir+"/") }
 		err := u.Install(step.version, func(dir string) error {
@@ -56,5 +57,21 @@ func TestOnlyCompleteVersionsAreFound(t *testing.T) {
 func TestBeginNeedsAHome(t *testing.T) {
 	if _, err := Begin(".local/share", DuckDB); err == nil || !strings.Contains(err.Error(), "set HOME") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestBeginRestoresAfterAKilledRebuild(t *testing.T) {
+	for _, target := range []string{"a", "a.old"} {
+		dir := filepath.Join(t.TempDir(), Jobs)
+		if err := errors.Join(os.MkdirAll(dir+"/a.old/bin", 0o700), os.Symlink(target, dir+"/current")); err != nil {
+			t.Fatal(err)
+		}
+		u, err := Begin(filepath.Dir(dir), Jobs)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := os.Stat(dir + "/current/bin"); errors.Join(err, u.Close()) != nil || u.Current() != dir+"/a" {
+			t.Errorf("with a link to %s, the current version is %q: %v", target, u.Current(), err)
+		}
 	}
 }
