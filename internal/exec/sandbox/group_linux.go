@@ -89,10 +89,9 @@ func memoryBytes(proc procfs.Proc, shared bool) int64 {
 }
 
 func addUnlinkedFiles(sizeByInode map[uint64]int64, proc procfs.Proc) {
-	descriptors, _ := proc.FileDescriptors()
-	for _, fd := range descriptors {
+	for _, path := range deletedFiles(proc) {
 		var stat unix.Stat_t
-		if unix.Stat(fmt.Sprintf("/proc/%d/fd/%d", proc.PID, fd), &stat) == nil && stat.Nlink == 0 {
+		if unix.Stat(path, &stat) == nil && stat.Nlink == 0 {
 			sizeByInode[stat.Ino] = stat.Blocks * 512
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -19,9 +20,9 @@ import (
 // The node cannot give its children a control group of their own, because that file system is read-only, and
 // resource limits count address space, of which a JVM or DuckDB reserves many times what it uses.
 //
-// So a watchdog samples the container, the more often the fuller it is. When the margin below the limit is
-// touched, it suspends all children, which stops their growth while it measures them. It then kills the largest,
-// waits for that one's memory, and repeats this until the margin is free.
+// So a watchdog samples the container, the more often the fuller it is. When less than a margin is free, it
+// suspends all children, which stops their growth while it measures them. It then kills the largest, waits for
+// that one's memory, and repeats this until the margin is free or the children are too small to matter.
 
 const (
 	minSampleInterval = 2 * time.Millisecond
@@ -54,6 +55,8 @@ type watched struct {
 	kind    Kind
 	name    string
 	scratch string
+
+	inspecting atomic.Bool // see inspectFiles
 
 	// Guarded by watchdog.mu.
 	suspended bool // by its owner
@@ -148,6 +151,9 @@ func signalGroup(group int, suspend bool) {
 }
 
 func (w *watchdog) run(container *memory.Container) {
+	// The watchdog acts when the headroom falls below floor. That is negative while others than the children use the
+	// margin, so that the children are measured again only after more memory has been taken.
+	var floor int64
 	for foundAt := time.Now(); ; {
 		slowdown, ok := w.pace()
 		if !ok {
@@ -159,10 +165,11 @@ func (w *watchdog) run(container *memory.Container) {
 		interval := maxSampleInterval
 		if container != nil {
 			headroom := container.Headroom()
-			if headroom.Bytes < 0 {
-				w.relieve(container)
+			if headroom.Bytes < floor {
+				floor = floorBelow(w.relieve(container))
 				continue
 			}
+			floor = max(floor, floorBelow(headroom))
 			interval = min(max(headroom.Lasts, minSampleInterval), maxSampleInterval)
 		}
 		select {
@@ -170,6 +177,13 @@ func (w *watchdog) run(container *memory.Container) {
 		case <-w.changed:
 		}
 	}
+}
+
+func floorBelow(h memory.Headroom) int64 {
+	if h.Bytes >= 0 {
+		return 0
+	}
+	return h.Bytes - h.MarginBytes/16
 }
 
 // pace returns the factor for the time between samples, or false if the goroutine must end.
@@ -185,34 +199,34 @@ func (w *watchdog) pace() (slowdown time.Duration, ok bool) {
 	return suspendedSlowdown, w.running
 }
 
-// relieve kills children until the margin is free or no child is left.
-func (w *watchdog) relieve(container *memory.Container) {
+// relieve kills children until the margin is free or killing cannot help. It returns the last headroom.
+func (w *watchdog) relieve(container *memory.Container) memory.Headroom {
 	w.freeze(true)
 	defer w.freeze(false)
+	waitingSince := time.Now()
 	for best := container.Headroom().Bytes; ; time.Sleep(minSampleInterval) {
 		w.mu.Lock()
 		alive, ending := slices.Collect(maps.Values(w.watched)), slices.Clone(w.recentlyEnded())
 		w.mu.Unlock()
 		// The headroom is read after this check, so that it includes all that has been released.
 		members := groups()
-		releasing := slices.ContainsFunc(ending, func(c *watched) bool { return c.holdsMemory(members[c.group]) })
+		releasing := time.Since(waitingSince) < releaseTimeout && holdMemory(ending, members)
 		headroom := container.Headroom()
 		if headroom.Bytes >= 0 || len(alive) == 0 {
-			return
+			return headroom
 		}
 		// Memory can still grow in the node, or in a long system call, which only SIGKILL interrupts.
 		best = max(best, headroom.Bytes)
 		if releasing && best-headroom.Bytes < headroom.MarginBytes/4 {
 			continue
 		}
-		best = headroom.Bytes
-		victim, most := alive[0], int64(0)
-		for _, c := range alive {
-			if bytes := c.heldBytes(members[c.group]); bytes > most {
-				victim, most = c, bytes
-			}
+		// Children that hold less than is still free, or very little, are not what fills the container.
+		victim, most, total := largest(alive, members)
+		if free := headroom.MarginBytes + headroom.Bytes; total < max(free, headroom.MarginBytes/4) {
+			return headroom
 		}
 		w.kill(victim, most, headroom.LimitBytes)
+		best, waitingSince = headroom.Bytes, time.Now()
 	}
 }
 

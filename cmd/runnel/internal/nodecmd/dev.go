@@ -20,7 +20,6 @@ import (
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/host/memory"
 	"github.com/runnel-io/runnel/internal/host/tracing/otlp"
-	"github.com/runnel-io/runnel/internal/lake/duckdbcli"
 	"github.com/runnel-io/runnel/internal/lib/origin"
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/observe"
@@ -97,6 +96,7 @@ func dev(ctx context.Context, std process, cfg *config.Dev) (failure error) {
 	}
 	begun := time.Now()
 	logger := observe.NewLogger(std.Err, cfg.LogFormat, cfg.LogLevel)
+	warnOfMargin(logger, os.DirFS("/"), &cfg.Node, heap)
 	keys, err := devKeyring(&cfg.Node, logger)
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func dev(ctx context.Context, std process, cfg *config.Dev) (failure error) {
 // limitMemory sets the soft limit of the heap for so many nodes, unless GOMEMLIMIT has, and tells
 // the share of each.
 func limitMemory(cfg *config.Node, nodes int) int64 {
-	return memory.LimitHeap(nodes, duckdbcli.Exists(cfg.Query.DuckDB) || cfg.Uploads.Enabled || cfg.Functions != "")
+	return memory.LimitHeap(nodes, hasChildren(cfg))
 }
 
 // shrinkWhenQuiet is that of package memory, unless GOGC says what the collector is to do.

@@ -27,6 +27,7 @@ const portStep = 10
 func devCluster(ctx context.Context, std process, cfg *config.Dev, heap int64) error {
 	begun := time.Now()
 	logger := observe.NewLogger(std.Err, cfg.LogFormat, cfg.LogLevel)
+	warnOfMargin(logger, os.DirFS("/"), &cfg.Node, heap*int64(cfg.Nodes))
 	keys, err := devKeyring(&cfg.Node, logger)
 	if err != nil {
 		return err

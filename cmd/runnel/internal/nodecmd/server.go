@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -64,6 +65,7 @@ func server(ctx context.Context, std process, cfg *config.Server) error {
 	defer shrinkWhenQuiet()()
 	begun := time.Now()
 	logger := observe.NewLogger(std.Err, cfg.LogFormat, cfg.LogLevel)
+	warnOfMargin(logger, os.DirFS("/"), &cfg.Node, heap)
 	keys, err := openKeyring(&cfg.Node, logger)
 	if err != nil {
 		return err
