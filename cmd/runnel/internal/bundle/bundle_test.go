@@ -2,6 +2,8 @@ package bundle
 
 import (
 	"bytes"
+	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -87,5 +89,29 @@ func TestDropIn(t *testing.T) {
 		if got := (&Installation{Config: cfg}).dropIn(); err != nil || !strings.HasSuffix(got, want) {
 			t.Errorf("%s: %v\n%s", settings, err, got)
 		}
+	}
+}
+
+func TestDirectoriesOfOtherUsersAreRejected(t *testing.T) {
+	foreign, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
+	if err := errors.Join(os.Chmod(foreign, 0o700), os.Symlink(foreign, link)); err != nil {
+		t.Fatal(err)
+	}
+	for settings, want := range map[string]string{
+		"data-dir = " + foreign + "/new\naudit-log = " + foreign + "/audit.log": "cannot create the audit log",
+		"data-dir = " + foreign + "\naudit-log = " + foreign + "/new/audit.log": "",
+		"data-dir = " + link:       "is a link",
+		"data-dir = " + link + "/": "is a link",
+	} {
+		b := sample(nil)
+		b.Files[Config] = []byte(settings)
+		_, err := Prepare(b, Options{Prefix: t.TempDir(), Owner: wholefile.Owner{User: os.Geteuid() + 1}})
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", settings, err, want)
+		}
+	}
+	err := setOwner(link+"/", 0o750, wholefile.Self)
+	if info, _ := os.Stat(foreign); err == nil || info.Mode().Perm() != 0o700 {
+		t.Errorf("through a link, the mode became %v: %v", info.Mode(), err)
 	}
 }

@@ -83,6 +83,9 @@ func Prepare(b *Bundle, opts Options) (in *Installation, err error) {
 	if err := in.checkData(); err != nil {
 		return nil, err
 	}
+	if err := in.checkOwnDirs(); err != nil {
+		return nil, err
+	}
 	return in, in.checkFiles()
 }
 
@@ -179,10 +182,10 @@ func (in *Installation) makeDirs() error {
 		}
 	}
 	// The data directory may be the root of a new file system.
-	if has, err := hasData(in.Config.DataDir); err != nil || has || in.opts.Owner == wholefile.Self {
+	if has, err := hasData(in.Config.DataDir); err != nil || has || in.opts.Owner == wholefile.Self || isLink(in.Config.DataDir) {
 		return err
 	}
-	return errors.Join(os.Chown(in.Config.DataDir, in.opts.Owner.User, in.opts.Owner.Group), os.Chmod(in.Config.DataDir, 0o750))
+	return setOwner(in.Config.DataDir, 0o750, in.opts.Owner)
 }
 
 // ownDirs returns the directories that only this node writes to.
@@ -211,7 +214,7 @@ func makeDir(dir string, mode fs.FileMode, owner wholefile.Owner) error {
 	if err := os.Mkdir(dir, mode); err != nil {
 		return err
 	}
-	return errors.Join(os.Chmod(dir, mode), os.Chown(dir, owner.User, owner.Group), wholefile.SyncDir(filepath.Dir(dir)))
+	return errors.Join(setOwner(dir, mode, owner), wholefile.SyncDir(filepath.Dir(dir)))
 }
 
 func (in *Installation) keepCopies(now time.Time) (string, error) {
