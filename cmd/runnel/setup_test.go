@@ -171,6 +171,7 @@ func TestClusterInitRejectsBadInput(t *testing.T) {
 		"a --set grpc=:4567":          "are both",
 		"a --set grpc=b:1":            "write :PORT",
 		"a --set data-dir=data":       "absolute path on the nodes",
+		"a --set audit-log=/a.log":    "must own the directory",
 		"a --set delivery-to=lake":    "absolute path on the nodes",
 		"a --set delivery-to=s4://b":  "unsupported scheme",
 		"a --set tier-to=s3://?a=b":   "unknown parameter",
@@ -273,7 +274,8 @@ func TestClusterInstall(t *testing.T) {
 
 	ring := contentsOf(t, f.path("keyring.json"))
 	must(t, "", "keyring", "rotate", "alias/aws/kinesis", "--config", f.path("runnel.conf"))
-	wantSuccess(t, f.update(t))
+	wantText(t, f.update(t).out, "all machines at once")
+	wantText(t, f.update(t).out, "each machine, one at a time")
 	wantSuccess(t, again())
 	noError(t, os.WriteFile(f.path("keyring.json"), []byte(ring), 0o600))
 	wantSuccess(t, f.update(t))
@@ -281,4 +283,55 @@ func TestClusterInstall(t *testing.T) {
 
 	wantSuccess(t, f.update(t, "--set", "data-dir=/var/lib/runnel-elsewhere"))
 	refused("in the empty directory", again)
+}
+
+func TestBundlesGetNoKeysOfTheFolder(t *testing.T) {
+	t.Parallel()
+	f, other, linked, copied := initFolder(t, "a"), initFolder(t, "b"), t.TempDir(), newFile(t, "a.json", "")
+	noError(t, os.Symlink(f.path("operator.key"), linked+"/a.json"), os.WriteFile(copied, []byte(contentsOf(t, f.path("authorities/ca.key"))), 0o600))
+	before := filesBelow(t, string(f))
+	for _, setting := range []string{
+		"delivery-secrets=" + f.path(".."), "delivery-secrets=" + string(f), "delivery-secrets=" + f.path("bundles"),
+		"delivery-secrets=" + other.path("authorities"), "delivery-secrets=" + linked, "delivery-secrets=" + filepath.Dir(copied),
+		"iceberg-token=" + f.path("operator.key"), "oidc-keys=https://a.example=" + linked + "/a.json", "delivery-ca=" + f.path("bundles/a.tar"),
+	} {
+		wantFailure(t, f.update(t, "--set", setting), cli.ExitUsage, "must not be copied into the bundles")
+	}
+	if !maps.Equal(before, filesBelow(t, string(f))) {
+		t.Error("the folder has changed")
+	}
+	wantSuccess(t, f.update(t, "--set", "delivery-ca="+other.path("ca.crt")))
+	noError(t, os.Symlink("../operator.key", f.path("files/iceberg-token")))
+	wantFailure(t, f.update(t), cli.ExitUsage, "must not be copied into the bundles")
+}
+
+func TestSecretsCreatedInTheFolder(t *testing.T) {
+	t.Parallel()
+	const mine = "files/delivery-secrets/mine.json"
+	f := initFolder(t, "a")
+	noError(t, os.MkdirAll(filepath.Dir(f.path(mine)), 0o700), os.WriteFile(f.path(mine), []byte("{}"), 0o600), os.WriteFile(f.path("files/spark-conf"), nil, 0o600))
+	wantText(t, f.update(t).err, "no setting uses "+f.path("files/spark-conf"))
+	wantText(t, string(f.bundle(t, "a").Files[bundle.Config]), "\ndelivery-secrets = /etc/runnel/files/delivery-secrets\n")
+	wantSuccess(t, f.update(t, "--set", "delivery-secrets="+filepath.Dir(newFile(t, "more.json", "{}"))))
+	if files := f.bundle(t, "a").Files; files[mine] == nil || files["files/delivery-secrets/more.json"] == nil {
+		t.Errorf("the bundle has %v", slices.Sorted(maps.Keys(files)))
+	}
+	wantText(t, f.update(t, "--unset", "delivery-secrets").err, "the replaced files are in")
+	if copies, _ := fs.Glob(os.DirFS(string(f)), "replaced-*/"+mine); len(copies) != 1 || f.bundle(t, "a").Files[mine] != nil {
+		t.Errorf("the bundle still has the secret, or its copies are %v", copies)
+	}
+}
+
+func TestCopiedAndMovedFolders(t *testing.T) {
+	t.Parallel()
+	f, copied, moved := initFolder(t, "a"), clusterFolder(t.TempDir()), clusterFolder(t.TempDir()+"/moved")
+	before := filesBelow(t, string(f))
+	noError(t, os.CopyFS(string(copied), os.DirFS(string(f))))
+	wantSuccess(t, copied.update(t, "--set", "quotas=off"))
+	if !maps.Equal(before, filesBelow(t, string(f))) {
+		t.Error("a change to the copy changed the original")
+	}
+	noError(t, os.Rename(string(f), string(moved)))
+	wantSuccess(t, moved.update(t))
+	wantText(t, contentsOf(t, moved.path("runnel.conf")), moved.path("operator.key"))
 }

@@ -40,6 +40,7 @@ type folder struct {
 	keyring     []byte
 	environment []byte            // as the operator wrote it
 	carried     map[string][]byte // by their names in a bundle
+	loaded      map[string][]byte // carried, before the change
 }
 
 // Result describes the files that were written.
@@ -48,16 +49,27 @@ type Result struct {
 	Config           string // the absolute path of the operator's configuration
 	Expires          time.Time
 	AddressesChanged bool
+	KeyringChanged   bool
 	Notes            []string
 }
 
 // NodeBundle names the bundle of a host.
 type NodeBundle struct{ Host, File string }
 
+// IsFolder reports whether dir is the folder of a cluster.
+func IsFolder(dir string) bool {
+	return exists(filepath.Join(dir, planFile)) && exists(filepath.Join(dir, authoritiesDir))
+}
+
+func exists(name string) bool {
+	_, err := os.Lstat(name)
+	return err == nil
+}
+
 // Init creates the folder dir. After an error, dir does not exist.
 func Init(ctx context.Context, dir string, c Change, now time.Time) (*Result, error) {
 	dir = filepath.Clean(dir)
-	if _, err := os.Lstat(dir); err == nil {
+	if exists(dir) {
 		return nil, &cli.Failure{
 			Code: cli.ExitInUse, Err: fmt.Errorf("%s exists; nothing was changed", dir),
 			Hint: `To change that cluster, run "runnel cluster bundle". For a new one, name another folder with --cluster-dir.`,
@@ -124,9 +136,13 @@ func Update(ctx context.Context, dir string, c Change, now time.Time) (*Result, 
 	}
 	defer lock.Close()
 	f := &folder{dir: dir, carried: map[string][]byte{}}
-	if err := f.load(); err != nil {
+	if err := f.load(); errors.Is(err, errPrivate) {
+		return nil, cli.Usage("%w", err)
+	} else if err != nil {
 		return nil, &cli.Failure{Code: cli.ExitCorrupt, Err: fmt.Errorf("the folder %s is incomplete or damaged: %w", dir, err), Hint: "Restore it from a copy."}
 	}
+	f.adoptSecrets()
+	f.loaded = maps.Clone(f.carried)
 	before := maps.Clone(f.Settings)
 	if err := f.apply(c); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package clusterdir
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,10 @@ func (f *folder) generate(ctx context.Context, dir string, now time.Time) (*Resu
 	if err != nil {
 		return nil, err
 	}
-	r := &Result{Config: filepath.Join(abs, bundle.Config), Expires: now.Add(certificateLife)}
+	if err := f.checkCarried(); err != nil {
+		return nil, err
+	}
+	r := &Result{Config: filepath.Join(abs, bundle.Config), Expires: now.Add(certificateLife), KeyringChanged: f.keyringChanged(), Notes: f.unusedNotes()}
 	if ca.Before(r.Expires) {
 		r.Expires, r.Notes = ca, append(r.Notes, "the CAs expire within a year and cannot be renewed; plan the move to a new folder")
 	}
@@ -55,7 +59,21 @@ func (f *folder) generate(ctx context.Context, dir string, now time.Time) (*Resu
 	if err := f.addEditable(files, editable, r); err != nil {
 		return nil, err
 	}
+	if err := f.keepReplaced(r, now); err != nil {
+		return nil, err
+	}
 	return r, f.save(files)
+}
+
+// keyringChanged reports whether the last bundles have another key ring.
+func (f *folder) keyringChanged() bool {
+	file, err := os.Open(filepath.Join(f.dir, bundlesDir, label(f.Hosts[0])+".tar"))
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	last, err := bundle.Decode(file)
+	return err == nil && !bytes.Equal(last.Files[bundle.Keyring], f.keyring)
 }
 
 // commonFiles returns what all bundles contain, and when the CAs expire.

@@ -2,14 +2,11 @@ package clusterdir
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
 	"net"
-	"os"
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,7 +18,6 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/bundle"
 	"github.com/runnel-io/runnel/internal/config"
 	"github.com/runnel-io/runnel/internal/lib/spelling"
-	"github.com/runnel-io/runnel/internal/lib/textfile"
 	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/objectstore"
 	"github.com/runnel-io/runnel/stream"
@@ -102,7 +98,9 @@ func (f *folder) set(text string) error {
 			err = errors.New("write :PORT, or 0.0.0.0:PORT to listen on all addresses")
 		}
 	case slices.Contains(carried, name):
-		f.dropCarried(name)
+		if name != secretsSetting || value == "" { // a directory adds to the secrets that the folder has
+			f.dropCarried(name)
+		}
 		if value != "" {
 			value, err = f.carry(name, value)
 		}
@@ -124,67 +122,6 @@ func (f *folder) importKeyring(file string) (err error) {
 	return err
 }
 
-// carry copies the files that a setting names, and returns the setting's value on the nodes.
-func (f *folder) carry(setting, value string) (_ string, err error) {
-	name := bundle.Carried + setting
-	switch setting {
-	case "oidc-keys":
-		pairs := strings.Split(value, ",")
-		for i, pair := range pairs {
-			issuer, file, ok := strings.Cut(strings.TrimSpace(pair), "=")
-			if !ok {
-				return "", errors.New("write https://ISSUER=FILE")
-			}
-			to := fmt.Sprintf("%s/%d.json", name, i+1)
-			if f.carried[to], err = readLocal(file); err != nil {
-				return "", err
-			}
-			pairs[i] = issuer + "=" + installed(to)
-		}
-		return strings.Join(pairs, ","), nil
-	case "delivery-secrets":
-		if value, err = config.ExpandHome(value); err == nil {
-			err = readTree(value, name, f.carried)
-		}
-	case "delivery-ca", "trino-ca":
-		if value, err = config.ExpandHome(value); err == nil {
-			f.carried[name], err = textfile.ReadPEM(value)
-		}
-		if err == nil && !x509.NewCertPool().AppendCertsFromPEM(f.carried[name]) {
-			err = fmt.Errorf("%s contains no PEM certificate", value)
-		}
-	default:
-		f.carried[name], err = readLocal(value)
-	}
-	return installed(name), err
-}
-
-func installed(name string) string { return path.Join(bundle.ConfigDir, name) }
-
-func readLocal(file string) ([]byte, error) {
-	file, err := config.ExpandHome(file)
-	if err != nil {
-		return nil, err
-	}
-	return textfile.ReadFile(file, maxFileBytes)
-}
-
-// readTree adds the files below dir to files, under the name as. It skips hidden files.
-func readTree(dir, as string, files map[string][]byte) error {
-	entries, err := os.ReadDir(dir)
-	for _, e := range entries {
-		from, to := filepath.Join(dir, e.Name()), path.Join(as, e.Name())
-		switch {
-		case err != nil || strings.HasPrefix(e.Name(), "."):
-		case e.IsDir():
-			err = readTree(from, to, files)
-		default:
-			files[to], err = textfile.ReadFile(from, maxFileBytes)
-		}
-	}
-	return err
-}
-
 // faultPlace matches the beginning of an error about a line of a generated file, which the operator has not seen.
 var faultPlace = regexp.MustCompile(regexp.QuoteMeta(bundle.Config) + `:\d+: `)
 
@@ -193,6 +130,9 @@ func checkConfig(ctx context.Context, text []byte) (*config.Server, error) {
 	cfg, _, err := bundle.LoadConfig(bundle.Config, text)
 	if err != nil {
 		return nil, errors.New(faultPlace.ReplaceAllString(err.Error(), "--set "))
+	}
+	if path.Dir(cfg.AuditLog) == "/" {
+		return nil, fmt.Errorf("--set audit-log: the node must own the directory of %s; use a path such as %s/audit.log", cfg.AuditLog, bundle.LogDir)
 	}
 	paths := cfg.Paths
 	for setting, place := range map[string]string{"delivery-to": cfg.DeliveryTo, "tier-to": cfg.Tier.To} {

@@ -116,7 +116,7 @@ func newKeyringRotate(std cli.Stdio) *cobra.Command {
 		Use:   "rotate KEY",
 		Short: "Add a new secret to a key",
 		Long: `Add a new secret to a key. New data keys are encrypted with it. Older secrets stay in the key ring, so existing data
-remains readable. Copy the file to every node before the next StartStreamEncryption request.`,
+remains readable. Copy the file to all nodes at once: a node without the new secret cannot read what is encrypted with it.`,
 		Example: "  runnel keyring rotate --keyring /etc/runnel/keyring.json alias/orders",
 		Args:    cli.OneArg(nameKey),
 	}

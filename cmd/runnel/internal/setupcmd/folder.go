@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -93,7 +94,10 @@ func Bundle(std cli.Stdio) *cobra.Command {
 		Use:   "bundle",
 		Short: "Renew certificates, change settings, or add a node to the cluster's folder",
 		Long: `Rewrite the folder of "runnel cluster init" with the given changes, and with new certificates for one year. The
-command contacts no machine: install the new bundles with "runnel cluster install", one node at a time.
+command contacts no machine: install the new bundles with "runnel cluster install", one node at a time. After a change to
+the key ring, change nothing else, and install them on all nodes at once.
+
+Without --cluster-dir or its variable, the command changes the folder that contains the configuration file, if there is one.
 
 Use --add and --remove only for a cluster that is running. Afterwards the bundles only join it, and cannot form a new
 one. --remove only forgets the host; drain and remove the node first.
@@ -108,18 +112,45 @@ NAME.new beside it.`,
 	cmd.Flags().StringSliceVar(&change.Add, "add", nil, "comma-separated `HOSTS` of new nodes")
 	cmd.Flags().StringSliceVar(&change.Remove, "remove", nil, "comma-separated `HOSTS` of nodes that have left the cluster")
 	cmd.Flags().StringSliceVar(&change.Unset, "unset", nil, "comma-separated `NAMES` of settings, each NAME or NAME@HOST, that return to their defaults")
-	return cli.Bind(cmd, folderSettings(cmd, &dir, &change, false), func(ctx context.Context, _ []string) error {
+	s := folderSettings(cmd, &dir, &change, false)
+	return cli.Bind(cmd, s, func(ctx context.Context, _ []string) error {
+		if own := folderOfConfig(cli.Sources(cmd)); own != "" && !s.FromFlag("cluster-dir") && !sameFile(own, dir) {
+			dir = own
+		}
 		r, err := clusterdir.Update(ctx, dir, change, time.Now())
 		if err != nil {
 			return err
 		}
 		report(std, r)
-		fmt.Fprintln(std.Out, "\nNext, run \"sudo runnel cluster install BUNDLE\" on each machine, one at a time.")
+		order := "each machine, one at a time."
+		if r.KeyringChanged {
+			order = "all machines at once, because the key ring has changed:\n" +
+				"a node with the old one cannot read what the others encrypt with a new secret.\n" +
+				"If settings or variables have changed too, the nodes restart, so go through them one at a time without a pause."
+		}
+		fmt.Fprintln(std.Out, "\nNext, run \"sudo runnel cluster install BUNDLE\" on", order)
 		if r.AddressesChanged {
 			fmt.Fprintln(std.Out, "The addresses have changed, so also give HAProxy and Prometheus their new files.")
 		}
 		return nil
 	})
+}
+
+// folderOfConfig returns the cluster's folder that contains the configuration file, or "" if there is none or a
+// variable names a folder. After a move or a copy, the file's own cluster-dir still names the original.
+func folderOfConfig(src config.Sources) string {
+	named, _ := src.Lookup(config.EnvPrefix + "CLUSTER_DIR")
+	file, err := filepath.EvalSymlinks(src.File)
+	if named != "" || src.File == "" || err != nil || !clusterdir.IsFolder(filepath.Dir(file)) {
+		return ""
+	}
+	return filepath.Dir(file)
+}
+
+func sameFile(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
 }
 
 func report(std cli.Stdio, r *clusterdir.Result) {

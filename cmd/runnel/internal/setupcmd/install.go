@@ -51,7 +51,7 @@ func Install(std cli.Stdio) *cobra.Command {
 as root on each machine. BUNDLE may be - for standard input.
 
 The command is safe to repeat. It restarts a running node only if its settings or variables have changed, and not for
-new certificates. In a running cluster, install on one node at a time.
+new certificates. In a running cluster, install on one node at a time, but install a new key ring on all at once.
 
 It changes nothing and exits with code 10 if the bundle is for another machine, if the data may belong to another
 cluster, or if it would undo a change.`,
