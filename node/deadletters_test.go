@@ -13,6 +13,7 @@ import (
 	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/keyring"
+	"github.com/runnel-io/runnel/raftlog"
 )
 
 func rejectAll(string) bool { return true }
@@ -36,15 +37,18 @@ func TestDeadLettersInTheClusterSurviveCrashesAndTheCap(t *testing.T) {
 		c.endpoint.reject(rejectAll)
 		put(10)
 		c.await("the first records are dead-lettered", func() bool { return len(c.letters("d")) == len(sent) })
-		d, err := c.client().DescribeDelivery(c.ctx, "d")
-		c.must(err)
-		for _, id := range []func() string{
-			func() string { return d.Shards[0].Node },
+		for _, role := range []func() string{
+			func() string {
+				d, err := c.client().DescribeDelivery(c.ctx, "d")
+				c.must(err)
+				return d.Shards[0].Node // "" while the shard moves
+			},
 			func() string { return c.alive().life.node.KV().KnownLeader("delivery/dead-letters") },
 		} {
 			at := -1
 			c.await("the node is known", func() bool {
-				at = slices.IndexFunc(c.nodes, func(n *crashNode) bool { return n.life.node.ID() == id() })
+				id := role()
+				at = slices.IndexFunc(c.nodes, func(n *crashNode) bool { return n.life.node.ID() == id })
 				return at >= 0
 			})
 			victim := c.nodes[at]
@@ -229,7 +233,8 @@ func TestDeadLettersInTheClusterNeedFormatVersion7(t *testing.T) {
 		if alarms := c.alarms(); !strings.Contains(alarms, "runnel cluster finalize") || len(c.rows("")) > 0 {
 			t.Errorf("before finalize, there are %d rows and the alarms %s", len(c.rows("")), alarms)
 		}
-		c.must(c.alive().life.node.Broker().Cluster().Finalize(c.ctx, 7))
+		leader, _ := c.leader(raftlog.MetadataGroup)
+		c.must(leader.life.node.Broker().Cluster().Finalize(c.ctx, 7))
 		c.await("delivery resumes", func() bool { return len(c.letters("d")) == 1 })
 	})
 }
