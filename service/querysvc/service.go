@@ -135,8 +135,8 @@ func (s *Service) open(groups *workgroup.Store) error {
 		return err
 	}
 	s.queries = execution.New(execution.Config{
-		Execute: statements.Run, Trino: second, KV: env.KV, Peers: s.peers.calls, WorkGroups: groups, Lake: s.lake, Spool: spool, Memory: env.Memory,
-		Now: env.Now, Logger: env.Logger.With("part", "query"), Concurrency: cfg.Concurrency, Timeout: cfg.Timeout, ResultBytes: cfg.ResultBytes,
+		Execute: statements.Run, Trino: second, KV: env.KV, Peers: s.peers.calls, WorkGroups: groups, Lake: s.lake, Spool: spool, Copies: s.lake.Results,
+		Memory: env.Memory, Now: env.Now, Logger: env.Logger.With("part", "query"), Concurrency: cfg.Concurrency, Timeout: cfg.Timeout, ResultBytes: cfg.ResultBytes,
 	})
 	return nil
 }

@@ -49,7 +49,7 @@ const (
 // ErrEnough is returned by the sink of Run to end a query early and successfully.
 var ErrEnough = errors.New("the caller has enough rows")
 
-// Config configures a Manager. All fields but Trino and Memory are required.
+// Config configures a Manager. All fields but Trino, Copies and Memory are required.
 type Config struct {
 	Execute    func(context.Context, executor.Request, executor.Sink) (executor.Stats, error)
 	Trino      *Engine
@@ -58,6 +58,7 @@ type Config struct {
 	WorkGroups *workgroup.Store
 	Lake       *lake.Lake
 	Spool      *results.Spool
+	Copies     lake.Results // of the spool's files, for other nodes
 	Now        func() time.Time
 	Logger     *slog.Logger
 	Memory     *memory.Plan
