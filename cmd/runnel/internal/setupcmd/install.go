@@ -203,7 +203,7 @@ func (i *installer) await(ctx context.Context, in *bundle.Installation) error {
 		case err != nil:
 			return err
 		case !running:
-			return &cli.Failure{Code: cli.ExitFailed, Err: errors.New(`the node has stopped; "journalctl -u runnel" ends with:`), Hint: bundle.RecentLog(ctx)}
+			return &cli.Failure{Code: cli.ExitFailed, Err: errors.New(`the node has stopped; these are the last lines of "journalctl -u runnel"`), Hint: bundle.RecentLog(ctx)}
 		case reason == "":
 			fmt.Fprintln(i.Out, "the node is ready")
 			return nil
