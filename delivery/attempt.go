@@ -26,7 +26,8 @@ type progress struct {
 //
 // What the stages give up is set aside before the destination sees the end of the records,
 // and so before it can have an object of them appear: whichever attempt that object is
-// of, the records that it lacks are set aside.
+// of, the records that it lacks are set aside. If that fails, the destination gets an error instead
+// of the end, unless the route is RecordByRecord.
 type attempt struct {
 	route    *Route
 	batch    destination.Batch // its records are those that users put
@@ -40,6 +41,8 @@ type attempt struct {
 	sent     []destination.ID      // that the destination has seen this time
 	unfit    []destination.Failure // that the stages have given up this time
 	whole    bool                  // it has seen all
+	stopped  error                 // why the records ended before the batch was complete
+	unstored bool                  // that is because unfit could not be dead-lettered
 }
 
 // run returns nil when every record has arrived or is set aside. failed tells of the latter.
@@ -57,6 +60,9 @@ func (a *attempt) run(ctx context.Context) (failed []destination.Failure, err er
 	}
 	a.progress.attempts++
 	failed, err = a.deliver(ctx)
+	if a.unstored { // the destination is not at fault, so its time to retry does not begin
+		return nil, a.stopped
+	}
 	late := a.late(err != nil || len(failed) > 0)
 	switch {
 	case err != nil && (!late || ctx.Err() != nil):
@@ -108,6 +114,10 @@ func (a *attempt) deliver(ctx context.Context) ([]destination.Failure, error) {
 	b := a.batch
 	b.Records = a.processed(ctx)
 	failed, err := a.route.To.Deliver(ctx, &b)
+	if err == nil && a.stopped != nil && a.route.RecordByRecord {
+		a.remember(failed)
+		return nil, a.stopped
+	}
 	if err == nil && !a.whole {
 		err = errors.New("the destination did not process all records of the batch")
 	}
@@ -134,26 +144,41 @@ func (a *attempt) backUp(ctx context.Context) error {
 func (a *attempt) processed(ctx context.Context) destination.Records {
 	return func(yield func(destination.Record, error) bool) {
 		a.sent, a.unfit, a.whole, a.produced = a.sent[:0], nil, false, 0
-		fail := func(f destination.Failure) { a.unfit = append(a.unfit, f) }
+		a.stopped, a.unstored = nil, false
+		stop := func(err error) {
+			if a.stopped = err; !a.route.RecordByRecord {
+				yield(destination.Record{}, err)
+			}
+		}
+		fail := func(f destination.Failure) {
+			if a.route.WholeBatches || !a.progress.arrived[f.Record] { // a function may fail on what it passed before
+				a.unfit = append(a.unfit, f)
+			}
+		}
 		records := rejectUnopened(ctx, a.batch.Records, fail)
 		for _, stage := range a.route.Stages {
 			records = stage(ctx, records, fail)
 		}
 		for r, err := range limitExpansion(ctx, records, fail) {
+			if err != nil {
+				stop(err)
+				return
+			}
 			a.produced += int64(len(r.Data))
-			arrived := err == nil && a.progress.arrived[r.ID]
+			arrived := a.progress.arrived[r.ID]
 			if arrived && !a.route.WholeBatches {
 				continue
 			}
-			if err == nil && !arrived && a.route.Retry >= 0 {
+			if !arrived && a.route.Retry >= 0 {
 				a.sent = append(a.sent, r.ID)
 			}
-			if !yield(r, err) || err != nil {
+			if !yield(r, nil) {
 				return
 			}
 		}
 		if err := a.setAside(ctx, a.unfit); err != nil {
-			yield(destination.Record{}, err)
+			a.unstored = true
+			stop(err)
 			return
 		}
 		a.whole, a.progress.unfit = true, a.unfit

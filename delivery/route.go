@@ -38,6 +38,10 @@ type Route struct {
 	// WholeBatches makes a retry send all records of a batch, including those that have arrived.
 	// It is for destinations that deduplicate by batch.
 	WholeBatches bool
+	// RecordByRecord is for destinations that store records before they have seen the whole batch, and report
+	// every one that they have not stored. If the batch cannot be completed, they see it end early instead
+	// of an error, so that the next attempt can leave out what has arrived. Retry must not be Forever.
+	RecordByRecord bool
 	// Authorize, if set, precedes each attempt. While it fails, the batch waits and is not dead-lettered.
 	Authorize func() error
 }

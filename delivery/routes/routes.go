@@ -177,6 +177,10 @@ func (p *Places) errorOutput(r *delivery.Route, s *delivery.Stream, version int,
 
 // destination sets where a route leads.
 func (p *Places) destination(r *delivery.Route, s *delivery.Stream, version int, d *definition.Definition) (err error) {
+	switch d.To().(type) {
+	case *definition.HTTP, *definition.Kafka, *definition.Stream, *definition.Search, *definition.Splunk:
+		r.RecordByRecord = true
+	}
 	switch to := d.To().(type) {
 	case *definition.S3:
 		r.Retry = delivery.Forever
