@@ -1,6 +1,7 @@
 package setaside
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -91,6 +92,12 @@ func recordsOf(letters iter.Seq2[Letter, error]) destination.Records {
 
 // Letters is Records with the reasons.
 func (o *Output) Letters(ctx context.Context, name string) iter.Seq2[Letter, error] {
+	return o.LettersAfter(ctx, name, 0)
+}
+
+// LettersAfter is Letters without the first lines, which it does not decode. The object must have one
+// document on each line, as Put writes it.
+func (o *Output) LettersAfter(ctx context.Context, name string, lines int) iter.Seq2[Letter, error] {
 	return func(yield func(Letter, error) bool) {
 		a, err := o.archive()
 		if err != nil {
@@ -103,7 +110,12 @@ func (o *Output) Letters(ctx context.Context, name string) iter.Seq2[Letter, err
 			return
 		}
 		defer in.Close()
-		for r, err := range readLetters(in, o) {
+		rest, err := skipLines(in, lines)
+		if err != nil {
+			yield(Letter{}, fmt.Errorf("%s: %w", name, err))
+			return
+		}
+		for r, err := range readLetters(rest, o, lines+1) {
 			if err != nil {
 				err = fmt.Errorf("%s: %w", name, err)
 			}
@@ -112,6 +124,22 @@ func (o *Output) Letters(ctx context.Context, name string) iter.Seq2[Letter, err
 			}
 		}
 	}
+}
+
+// skipLines returns what follows the first lines, which is nothing if there are fewer.
+func skipLines(in io.Reader, lines int) (io.Reader, error) {
+	rest := bufio.NewReader(in)
+	for lines > 0 {
+		switch _, err := rest.ReadSlice('\n'); {
+		case err == nil:
+			lines--
+		case errors.Is(err, io.EOF):
+			return rest, nil
+		case !errors.Is(err, bufio.ErrBufferFull):
+			return nil, err
+		}
+	}
+	return rest, nil
 }
 
 // Remove removes an object whose records are somewhere else now.
@@ -138,7 +166,9 @@ var (
 func Read(in io.Reader) destination.Records { return read(in, nil) }
 
 // read is Read, but a line of another owner is an error unless owner is nil.
-func read(in io.Reader, owner *Output) destination.Records { return recordsOf(readLetters(in, owner)) }
+func read(in io.Reader, owner *Output) destination.Records {
+	return recordsOf(readLetters(in, owner, 1))
+}
 
 // reason is a string that accepts any JSON value, because a retry must not fail on a member that it does not use.
 type reason string
@@ -150,11 +180,11 @@ func (r *reason) UnmarshalJSON(value []byte) error {
 	return nil
 }
 
-func readLetters(in io.Reader, owner *Output) iter.Seq2[Letter, error] {
+func readLetters(in io.Reader, owner *Output, firstLine int) iter.Seq2[Letter, error] {
 	return func(yield func(Letter, error) bool) {
 		limited := &io.LimitedReader{R: in}
 		documents := json.NewDecoder(limited)
-		for n, read := 1, int64(0); ; n++ {
+		for n, read := firstLine, int64(0); ; n++ {
 			// The decoder reads ahead, and what it holds already counts toward this document.
 			allowed := documents.InputOffset() + maxDocumentBytes - read
 			limited.N = allowed

@@ -207,7 +207,10 @@ func readPage(ctx context.Context, output *setaside.Output, bucket string, from 
 			return nil, err
 		}
 		var line uint32
-		for letter, err := range output.Letters(ctx, object) {
+		if bucket == "" && object == from.GetObject() { // an object in a bucket may have been reformatted
+			line = from.GetLines()
+		}
+		for letter, err := range output.LettersAfter(ctx, object, int(line)) {
 			switch line++; {
 			case ctx.Err() != nil:
 				return nil, ctx.Err()

@@ -9,6 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/runnel-io/runnel/delivery/destination"
 	"github.com/runnel-io/runnel/delivery/destination/directory"
 	"github.com/runnel-io/runnel/delivery/objectname"
@@ -65,6 +67,13 @@ func TestDeadLetterPages(t *testing.T) {
 	}
 	if len(seen) != 201 || len(first.Letters) != lettersPerPage || third.Next != nil {
 		t.Errorf("read %d letters, %d on the first page, and then %v", len(seen), len(first.Letters), third.Next)
+	}
+
+	// In the cluster, the lines of earlier pages are skipped without being decoded.
+	skipped, err := readPage(t.Context(), output, "", first.Next, func(string) error { return nil })
+	check(err)
+	if skipped.Bucket = second.Bucket; !proto.Equal(skipped, second) {
+		t.Errorf("the second page differs in the cluster: %.500s", skipped)
 	}
 
 	file := filepath.Join(dir, first.Next.Object)
