@@ -17,7 +17,17 @@ from botocore.exceptions import ClientError
 from conftest import ACCOUNT, new_name, refused, until
 from nodes import cluster, free_ports, running
 from seaweedfs import seaweedfs
-from test_buckets import GUEST, LARGE, client, content, crc32, deliver, keys, new_key, runnel
+from test_buckets import (
+    GUEST,
+    LARGE,
+    client,
+    content,
+    crc32,
+    deliver,
+    keys,
+    new_key,
+    runnel,
+)
 
 SECRET = b"tiered records"
 
