@@ -237,9 +237,12 @@ func (b *Bucket) complete(ctx context.Context, key, id string, c store.Completio
 	for _, p := range c.Parts {
 		in.MultipartUpload.Parts = append(in.MultipartUpload.Parts, types.CompletedPart{PartNumber: aws.Int32(int32(p.Number)), ETag: aws.String(`"` + p.ETag + `"`)})
 	}
+	if err := b.checkFolders(ctx, key); err != nil {
+		return info, err
+	}
 	out, err := b.client.CompleteMultipartUpload(ctx, in)
 	if err != nil {
-		return info, b.translate(err)
+		return info, b.translateWrite(ctx, key, in.IfMatch, err)
 	}
 	info.ETag, info.Version = unquote(out.ETag), b.version(out.VersionId)
 	return info, nil

@@ -146,6 +146,9 @@ func (b *Bucket) Put(ctx context.Context, key string, body store.Body, a store.A
 	if strings.HasSuffix(key, "/") && body.Size > 0 { // some stores would drop the content
 		return info, fmt.Errorf("%w: a key that ends with a slash is a folder and cannot have content", store.ErrInvalidKey)
 	}
+	if err := b.checkFolders(ctx, key); err != nil {
+		return info, err
+	}
 	if in.IfMatch, in.IfNoneMatch, err = b.conditions(ctx, conditionalPut, key, c); err != nil {
 		return info, err
 	}
@@ -164,7 +167,7 @@ func (b *Bucket) Put(ctx context.Context, key string, body store.Body, a store.A
 	}
 	in.Body = u.body()
 	out, err := b.client.PutObject(ctx, in, streamed, withHeaders(headers))
-	if info.Digest, err = u.finish(b.translate(err)); err != nil {
+	if info.Digest, err = u.finish(b.translateWrite(ctx, key, in.IfMatch, err)); err != nil {
 		return info, err
 	}
 	info.Key, info.Size, info.ETag, info.Version = key, body.Size, unquote(out.ETag), b.version(out.VersionId)
