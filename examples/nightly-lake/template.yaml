@@ -18,12 +18,28 @@ Resources:
       AttributeDefinitions: [{AttributeName: id, AttributeType: S}]
       KeySchema: [{AttributeName: id, KeyType: HASH}]
 
-  # The example's node does not check permissions, so the role need not exist.
+  # Only a node with strict auth checks these rights.
+  Role:
+    Type: AWS::IAM::Role
+    Properties:
+      AssumeRolePolicyDocument:
+        Statement:
+          - {Effect: Allow, Principal: {Service: glue.amazonaws.com}, Action: "sts:AssumeRole"}
+      ManagedPolicyArns: ["arn:aws:iam::aws:policy/service-role/AWSGlueServiceRole"]
+      Policies:
+        - PolicyName: nightly
+          PolicyDocument:
+            Statement:
+              - {Effect: Allow, Action: "s3:*", Resource: "arn:aws:s3:::nightly-*"}
+              - {Effect: Allow, Action: ["athena:StartQueryExecution", "athena:GetQuery*"], Resource: "*"}
+              - {Effect: Allow, Action: "ssm:GetParameter", Resource: "arn:aws:ssm:*:*:parameter/nightly/*"}
+              - {Effect: Allow, Action: "kinesis:PutRecord", Resource: !GetAtt Alerts.Arn}
+
   OrdersCrawler:
     Type: AWS::Glue::Crawler
     Properties:
       Name: orders
-      Role: nightly
+      Role: !GetAtt Role.Arn
       DatabaseName: shop
       Targets:
         S3Targets: [{Path: !Sub "s3://${Raw}/orders/"}]
@@ -31,7 +47,7 @@ Resources:
     Type: AWS::Glue::Crawler
     Properties:
       Name: items
-      Role: nightly
+      Role: !GetAtt Role.Arn
       DatabaseName: shop
       Targets:
         S3Targets: [{Path: !Sub "s3://${Clean}/items/"}]
@@ -40,7 +56,7 @@ Resources:
     Type: AWS::Glue::Job
     Properties:
       Name: flatten
-      Role: nightly
+      Role: !GetAtt Role.Arn
       Command: {Name: glueetl, ScriptLocation: "s3://nightly-scripts/flatten.py"}
       DefaultArguments:
         --job-bookmark-option: job-bookmark-enable
@@ -49,14 +65,14 @@ Resources:
     Type: AWS::Glue::Job
     Properties:
       Name: load
-      Role: nightly
+      Role: !GetAtt Role.Arn
       Command: {Name: pythonshell, ScriptLocation: "s3://nightly-scripts/load.py"}
       MaxRetries: 2
   Report:
     Type: AWS::Glue::Job
     Properties:
       Name: report
-      Role: nightly
+      Role: !GetAtt Role.Arn
       Command: {Name: pythonshell, ScriptLocation: "s3://nightly-scripts/report.py"}
 
   Nightly:
