@@ -7,8 +7,9 @@ import shutil
 import pytest
 from analytics import User, check_response
 from conftest import already_applied, new_name, until
+from nodes import EXTERNAL
 
-needs_duckdb = pytest.mark.skipif(not shutil.which("duckdb") and not os.environ.get("CI"), reason="duckdb is not on PATH")
+needs_duckdb = pytest.mark.skipif(not (shutil.which("duckdb") or os.environ.get("CI") or EXTERNAL), reason="duckdb is not on PATH")
 
 ENDLESS = "SELECT sum(hash(a.range + b.range)) FROM range(1000000000) a, range(1000000) b"
 ORDERS = {"2026-01-01": [{"Item": "tea", "n": 2}, {"Item": "jam", "n": 1}], "2026-01-02": [{"Item": "tea", "n": 5}]}

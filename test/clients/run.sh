@@ -95,9 +95,9 @@ kcl() {
 run_external_suite() {
 	export SSL_CERT_FILE=$AWS_CA_BUNDLE NODE_EXTRA_CA_CERTS=$AWS_CA_BUNDLE
 	case $1 in
-	python) step "boto3 and the AWS CLI" pytest "$here" --ignore="$here"/{athena,events,kcl,queues,retries} ;;
+	python) step "boto3 and the AWS CLI" pytest "$here"/test_*.py ;;
 	go) step aws-sdk-go-v2 go test -tags grpcnotrace,clients -count=1 "./$here/..." ;;
-	js) step "aws-sdk-js v3" node --test "$here/js/" ;;
+	js) step "aws-sdk-js v2 and v3" node --test "$here/js/" ;;
 	java)
 		keytool -importcert -noprompt -file "$AWS_CA_BUNDLE" -keystore "$logs/trust.p12" -storepass public
 		step "AWS SDK for Java v2" env JAVA_TOOL_OPTIONS="-Djavax.net.ssl.trustStore=$logs/trust.p12 -Djavax.net.ssl.trustStorePassword=public" \

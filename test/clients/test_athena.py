@@ -58,6 +58,7 @@ def test_pages(user, athena, output):
             athena.get_query_results(QueryExecutionId=user.run("SHOW DATABASES"), NextToken=token)
 
 
+@pytest.mark.own_nodes
 def test_large_rows_shorten_pages_and_large_results_fail(user, athena):
     sql = "SELECT repeat('x', 1000000) FROM range({})"
     query = user.run(sql.format(7))
@@ -123,6 +124,7 @@ def test_an_operation_that_is_not_served(athena):
     assert "Runnel does not serve" in str(caught.value)
 
 
+@pytest.mark.own_nodes
 def test_queue_stop_and_history(user, athena):
     group = user.workgroup()
     first = user.submit(ENDLESS, WorkGroup=group, ClientRequestToken="t" * 32)

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 from conftest import ACCOUNT, new_name, read, refused, until
-from nodes import shared
+from nodes import EXTERNAL, shared
 from queries import needs_duckdb
 from test_buckets import client, content, keys, new_key, runnel
 
@@ -99,6 +99,7 @@ def test_settings_are_returned_and_end_with_the_bucket(w):
         s3.get_bucket_lifecycle_configuration(**at)
 
 
+@pytest.mark.own_nodes
 def test_the_doctor_lists_unkept_promises(w):
     name = w.bucket()
     w.s3.put_object(Bucket=name, Key="k", ServerSideEncryption="AES256")
@@ -126,13 +127,14 @@ def test_a_bucket_policy_grants_and_denies(w):
     assert content(reader, name, "k") == b"x"
     with refused("NotImplemented"):
         w.bucket_policy(name, "s3:GetObject", Effect="Allow", Principal={"AWS": "111111111111"})
-    w.bucket_policy(name, "s3:*", Condition={"Bool": {"aws:SecureTransport": False}})
+    w.bucket_policy(name, "s3:*", Condition={"Bool": {"aws:SecureTransport": EXTERNAL}})  # only that cluster has TLS
     with refused("AccessDenied"):
         w.s3.copy_object(Bucket=w.bucket(), Key="k", CopySource=f"{name}/k")
     with refused("AccessDenied"):
         w.s3.put_bucket_lifecycle_configuration(Bucket=name, LifecycleConfiguration={"Rules": RULES})
 
 
+@pytest.mark.own_nodes
 def test_a_bucket_policy_can_demand_encryption(w):
     at = {"Bucket": (name := w.bucket()), "Key": "k"}
     w.bucket_policy(name, "s3:PutObject", Condition={"StringNotEquals": {"s3:x-amz-server-side-encryption": "aws:kms"}})

@@ -169,7 +169,8 @@ def test_multipart(s3, bucket):
     upload = at | {"UploadId": s3.create_multipart_upload(**at, ChecksumAlgorithm="CRC32", ChecksumType="FULL_OBJECT")["UploadId"]}
     other = s3.create_multipart_upload(**at)["UploadId"]
     s3.upload_part(**upload, PartNumber=1, Body=LARGE)
-    s3.upload_part_copy(**upload, PartNumber=7, CopySource=f"{bucket}/source", CopySourceRange="bytes=1-3")
+    last = 2 if EXTERNAL else 7  # SeaweedFS cannot return parts by number if the numbers have gaps
+    s3.upload_part_copy(**upload, PartNumber=last, CopySource=f"{bucket}/source", CopySourceRange="bytes=1-3")
     one = {"PaginationConfig": {"PageSize": 1}}
     assert list(s3.get_paginator("list_multipart_uploads").paginate(Bucket=bucket, **one).search("Uploads[].UploadId")) == [upload["UploadId"], other]
     parts = list(s3.get_paginator("list_parts").paginate(**upload, **one).search("Parts[].{PartNumber: PartNumber, ETag: ETag}"))
@@ -242,7 +243,8 @@ def test_owners_agree_with_delivery(strict, s3, bucket):
                  lambda: s3.copy_object(Bucket=bucket, Key="k", CopySource=f"never-created/{delivered}")]:
         with refused("AccessDenied"):
             call()
-    guest.create_bucket(Bucket="never-created")
+    if not EXTERNAL:  # in an object store, the delivery stream has created it
+        guest.create_bucket(Bucket="never-created")
     with refused("BucketAlreadyOwnedByYou"):
         guest.create_bucket(Bucket="never-created")
     guest.delete_object(Bucket="never-created", Key=delivered)

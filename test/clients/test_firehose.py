@@ -56,10 +56,10 @@ def from_stream(name):
         "KinesisStreamARN": f"arn:aws:kinesis:us-east-1:{ACCOUNT}:stream/{name}", "RoleARN": ROLE}}
 
 
-def objects(node, name):
+def objects(node, name, owner=None):
     """What the objects of a bucket hold, by their names."""
     if EXTERNAL:
-        s3, stored = node.client("s3"), {}
+        s3, stored = (owner or node).client("s3"), {}
         with contextlib.suppress(s3.exceptions.NoSuchBucket):
             keys = [entry["Key"] for entry in s3.list_objects_v2(Bucket=name).get("Contents", [])]
             stored = {key: s3.get_object(Bucket=name, Key=key)["Body"].read() for key in keys}

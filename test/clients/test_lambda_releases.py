@@ -123,7 +123,7 @@ def test_delivery_and_sql_call_an_alias(server, owner, api):
         owner.put(to, {"item": "tea", "n": 2})
     owner.start(owner.create(COPY, [source(orders, **processor(live))], [output(results)]))
     assert set(owner.rows(results, 1)) == {("tea", 4)}
-    until(lambda: b'"n": 4' in b"".join(objects(server, lake).values()))
+    until(lambda: b'"n": 4' in b"".join(objects(server, lake, owner).values()))
 
 
 @pytest.mark.own_nodes

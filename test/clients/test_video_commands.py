@@ -52,6 +52,7 @@ def name(w):
     return name
 
 
+@pytest.mark.own_nodes
 def test_job_finds_the_aws_port(w):
     assert "No jobs" in finish(begin(w, "job", "list"))
 

@@ -109,7 +109,7 @@ def set_up() -> None:
     run("runnel", "cert", "server", "destination", "--hosts", SERVICES.address)
     settings = (
         "delivery-to=s3://runnel/buckets?endpoint=http://127.0.0.1:8333&region=us-east-1", "serve-buckets=on",
-        "accept-unkept=all", "function-uploads=on", f"function-accounts=000000000000,{OTHER_ACCOUNT}",
+        "accept-unkept=all", "function-uploads=on", f"function-accounts=000000000000,222222222222,{OTHER_ACCOUNT}",
         f"warehouses=default={start_warehouse()}", "delivery-ca=certs/ca.crt",
         "quotas=off",  # the SDK suites poll without pauses
     )

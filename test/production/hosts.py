@@ -96,6 +96,7 @@ class Host:
     def boot(self) -> None:
         self.control("start")
         run("ip", "link", "add", self.name, "master", "lan", "up", "type", "veth", "peer", "eth0", "netns", self.pid)
+        self.path("/etc/hosts").write_text(f"127.0.0.1 localhost\n127.0.1.1 {self.name}\n")  # as Debian's installer writes it
         self.run("sh", "-ec", f"hostname {self.name}; ip address add {self.address}/24 dev eth0; ip link set eth0 up")
 
     def destroy(self) -> None:

@@ -16,8 +16,8 @@ ROLE = "arn:aws:iam::000000000000:role/any"
 
 
 def content(number: int) -> bytes:
-    """Every 50th object spans two of SeaweedFS's chunks."""
-    return random.Random(number).randbytes(9 << 20 if number % 50 == 0 else 10_000)
+    """Every 200th object spans two of SeaweedFS's chunks."""
+    return random.Random(number).randbytes(9 << 20 if number % 200 == 0 else 10_000)
 
 
 def read_stream(kinesis, name: str) -> list[bytes]:

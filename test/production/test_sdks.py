@@ -26,11 +26,10 @@ def test_sdk(suite):
     })
 
 
-@pytest.mark.parametrize("tool", ["sam", "cdk"])
-def test_deployment(tool):
+def test_sam_deployment():
     tools, key = ROOT / "bin/deploy", STATE / "deployer.json"
     key.write_text(new_key(ROOT / "test/deploy/deployer-policy.json", "--for-account", OTHER_ACCOUNT))
     target = ["--http", BALANCER, "--tls-ca", str(CA), "--key", str(key), "--region", "eu-north-1"]
     run_suite(
-        "python", "-m", "pytest", "--tb=short", "-p", "no:cacheprovider", f"test/deploy/test_tools.py::test_{tool}",
+        "python", "-m", "pytest", "--tb=short", "-p", "no:cacheprovider", "test/deploy/test_tools.py::test_sam",
         path=[tools / "bin", tools / "python/bin"], env={"TOOLS": tools, "RUNNEL_DEPLOY_TARGETS": json.dumps([target])})

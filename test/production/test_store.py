@@ -90,3 +90,21 @@ def test_an_object_that_asks_for_encryption_is_readable(app):
     s3.create_bucket(Bucket=at["Bucket"])
     s3.put_object(**at, Body=b"0123456789", ServerSideEncryption="AES256")
     assert s3.get_object(**at, Range="bytes=2-4")["Body"].read() == b"234"
+
+
+def test_an_object_never_becomes_a_folder(app):
+    s3, bucket = cluster.client(app, "s3"), f"folders-{uuid.uuid4()}"
+    s3.create_bucket(Bucket=bucket)
+    keys = ["a/", "a/b", "a/c/d"]
+    for key in keys:
+        s3.put_object(Bucket=bucket, Key=key)
+    for key in "a/b/", "a/b/c/d", "a/c":
+        at = {"Bucket": bucket, "Key": key}
+        with pytest.raises(ClientError, match="KeyConflict"):
+            s3.put_object(**at)
+        if not key.endswith("/"):
+            at["UploadId"] = s3.create_multipart_upload(**at)["UploadId"]
+            part = {"PartNumber": 1, "ETag": s3.upload_part(**at, PartNumber=1, Body=b"x")["ETag"]}
+            with pytest.raises(ClientError, match="KeyConflict"):
+                s3.complete_multipart_upload(**at, MultipartUpload={"Parts": [part]})
+    assert [entry["Key"] for entry in s3.list_objects_v2(Bucket=bucket)["Contents"]] == keys
