@@ -20,15 +20,28 @@ func (b *Bucket) checkFolders(ctx context.Context, key string) error {
 		}
 	}
 	return forEach(ctx, len(folders), func(ctx context.Context, i int) error {
-		_, err := b.head(ctx, folders[i], "")
-		switch {
-		case err == nil:
-			return store.ErrClash
-		case errors.Is(err, store.ErrNoKey):
+		info, err := b.head(ctx, folders[i], "")
+		if errors.Is(err, store.ErrNoKey) {
 			return nil
+		} else if err != nil {
+			return err
 		}
-		return err
+		if info.Size == 0 { // in a bucket with versioning, SeaweedFS describes a folder as an empty object
+			if first, err := b.firstKey(ctx, folders[i]); err != nil || first != b.at.Prefix+folders[i] {
+				return err
+			}
+		}
+		return store.ErrClash
 	})
+}
+
+// firstKey returns the store's first key with that prefix in b, or "" if there is none.
+func (b *Bucket) firstKey(ctx context.Context, prefix string) (string, error) {
+	out, err := b.client.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &b.at.Bucket, Prefix: aws.String(b.at.Prefix + prefix), MaxKeys: aws.Int32(1)})
+	if err != nil || len(out.Contents) == 0 {
+		return "", b.translate(err)
+	}
+	return aws.ToString(out.Contents[0].Key), nil
 }
 
 // translateWrite is translate for a request that writes key. It corrects two responses of SeaweedFS.
@@ -39,8 +52,7 @@ func (b *Bucket) translateWrite(ctx context.Context, key string, ifMatch *string
 			return err
 		}
 	case code == "InternalError": // with several filers, the response to the name of a folder; clients would retry it
-		in := &s3.ListObjectsV2Input{Bucket: &b.at.Bucket, Prefix: aws.String(b.at.Prefix + key + "/"), MaxKeys: aws.Int32(1)}
-		if below, err := b.client.ListObjectsV2(ctx, in); err == nil && len(below.Contents) > 0 {
+		if below, err := b.firstKey(ctx, key+"/"); err == nil && below != "" {
 			return store.ErrClash
 		}
 	}
