@@ -23,14 +23,34 @@ func (s *Service) openBucket(bucket, kmsKey string) (destination.Store, error) {
 	return s.cfg.Buckets(bucket, kmsKey)
 }
 
-// ignoresKey reports whether d names a KMS key that will not encrypt its objects.
-func (s *Service) ignoresKey(d *definition.Definition) bool {
-	hasKey := func(b *definition.S3) bool { return b != nil && b.KMSKey != "" }
-	return s.cfg.Place.isDirectory() && (hasKey(d.ErrorBucket()) || hasKey(d.Backup) || d.Channel != nil && d.Channel.Table == nil && d.Channel.KMSKey != "")
+// kmsKeys returns the KMS keys that d names for its objects.
+func kmsKeys(d *definition.Definition) (keys []string) {
+	for _, b := range []*definition.S3{d.ErrorBucket(), d.Backup} {
+		if b != nil && b.KMSKey != "" {
+			keys = append(keys, b.KMSKey)
+		}
+	}
+	if c := d.Channel; c != nil && c.Table == nil && c.KMSKey != "" {
+		keys = append(keys, c.KMSKey)
+	}
+	return keys
 }
 
-// acceptKey returns an error if d has such a key without the operator's consent.
+// ignoresKey reports whether d names a KMS key that will not encrypt its objects.
+func (s *Service) ignoresKey(d *definition.Definition) bool {
+	return s.cfg.Place.isDirectory() && len(kmsKeys(d)) > 0
+}
+
+// acceptKey returns an error if d has such a key without the operator's consent, or a key with which a
+// served object store would fail every write.
 func (s *Service) acceptKey(ctx context.Context, name string, d *definition.Definition) error {
+	if s.Served != nil {
+		for _, key := range kmsKeys(d) {
+			if err := s.Served.CheckKMSKey(ctx, key); err != nil {
+				return err
+			}
+		}
+	}
 	if !s.ignoresKey(d) {
 		return nil
 	}

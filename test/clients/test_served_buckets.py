@@ -267,6 +267,9 @@ def test_queries_fail_on_keys_that_cannot_be_served(served, tmp_path):
     table = f"CREATE EXTERNAL TABLE t (n int) PARTITIONED BY (p string) STORED AS PARQUET LOCATION 's3://{served.bucket}/t/'"
     result = run("query", f"{table}; INSERT INTO t VALUES (1, 'app.versions')", "--key", tmp_path / "key", "--endpoint", served.grpc)
     assert result.returncode != 0 and "*.versions" in result.stderr
+    served.s3.put_object(Bucket=served.bucket, Key="t/p=taken", Body=b"an object")
+    result = run("query", "INSERT INTO t VALUES (1, 'taken')", "--key", tmp_path / "key", "--endpoint", served.grpc)
+    assert "both a file and a folder" in result.stderr and content(served.s3, served.bucket, "t/p=taken") == b"an object"
 
 
 @pytest.mark.own_nodes
@@ -357,6 +360,16 @@ def test_delivery_creates_its_bucket(served):
 
 
 @pytest.mark.own_nodes
+
+
+def test_delivery_rejects_a_key_that_the_store_lacks(served):
+    with refused("InvalidArgumentException") as caught:
+        served.connect(service="firehose").create_delivery_stream(DeliveryStreamName=new_name(), ExtendedS3DestinationConfiguration={
+            "BucketARN": f"arn:aws:s3:::{served.bucket}", "RoleARN": f"arn:aws:iam::{ACCOUNT}:role/any",
+            "EncryptionConfiguration": {"KMSEncryptionConfig": {"AWSKMSKeyARN": f"arn:aws:kms:us-east-1:{ACCOUNT}:key/any"}}})
+    assert "cannot encrypt with the KMS key" in str(caught.value)
+
+
 def test_the_doctor_probes_the_store(served, store):
     before = store.list_buckets()["Buckets"]
     findings = json.loads(run("doctor", "--look", "cluster", "--json", "--endpoint", served.grpc).stdout)["findings"]

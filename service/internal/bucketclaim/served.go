@@ -14,6 +14,8 @@ type Served interface {
 	Ensure(ctx context.Context, realm stream.Realm, bucket string) error
 	// Adopt changes the claim on an existing bucket so that it is served, as an operator has asked.
 	Adopt(ctx context.Context, bucket string, c *Claim) error
+	// CheckKMSKey returns an error unless the object store encrypts objects with that key.
+	CheckKMSKey(ctx context.Context, key string) error
 	// ForDelivery returns a bucket whose calls fail while it is not served.
 	ForDelivery(bucket, kmsKey string) destination.Store
 }

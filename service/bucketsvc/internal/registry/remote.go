@@ -138,6 +138,16 @@ func (r *Registry) Adopt(ctx context.Context, name string, c *bucketclaim.Claim)
 	return err
 }
 
+// CheckKMSKey implements bucketclaim.Served.
+func (r *Registry) CheckKMSKey(ctx context.Context, key string) error {
+	encrypts, err := r.Remote.Encrypts(ctx, "aws:kms", key)
+	if err == nil && !encrypts {
+		return stream.Errorf(stream.CodeInvalidArgument,
+			"The object store (%s) cannot encrypt with the KMS key %.300q. Name a key of the store's own KMS, or remove the EncryptionConfiguration.", r.Remote.Name(), key)
+	}
+	return err
+}
+
 // ForDelivery implements bucketclaim.Served.
 func (r *Registry) ForDelivery(name, kmsKey string) destination.Store {
 	return r.Remote.ForDelivery(name, kmsKey, func(ctx context.Context) error {

@@ -35,7 +35,7 @@ func (c *call) acceptEncryption(headers map[string]string) error {
 		return nil
 	}
 	if c.bucket.Remote != nil {
-		if encrypts, err := c.bucket.Remote.Encrypts(c.ctx, algorithm, headers[kmsKeyHeader]); encrypts || err != nil {
+		if encrypts, err := c.Buckets.Remote.Encrypts(c.ctx, algorithm, headers[kmsKeyHeader]); encrypts || err != nil {
 			return err
 		}
 	}

@@ -30,22 +30,38 @@ func (s *Store) ForQueries(name string, check func(context.Context) error) desti
 
 // checked returns a bucket that calls before with the input of each request.
 func (s *Store) checked(name, kmsKey string, before func(ctx context.Context, parameters any) error) destination.Store {
+	b := &Bucket{store: s, client: s.background, name: name, at: s.folder(name)}
 	client := awss3.New(s.background.Options(), func(o *awss3.Options) {
 		o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
 			return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("CheckServed", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (out middleware.InitializeOutput, m middleware.Metadata, err error) {
 				if err := before(ctx, in.Parameters); err != nil {
 					return out, m, err
 				}
+				if key := newKey(in.Parameters); key != nil {
+					if err := b.checkFolders(ctx, strings.TrimPrefix(*key, b.at.Prefix)); err != nil {
+						return out, m, err
+					}
+				}
 				return next.HandleInitialize(ctx, in)
 			}), middleware.Before)
 		})
 	})
-	at := s.folder(name)
-	objects := s3.New(client, at.Bucket, kmsKey)
-	if at.Prefix == "" {
+	objects := s3.New(client, b.at.Bucket, kmsKey)
+	if b.at.Prefix == "" {
 		return objects
 	}
-	return destination.Under(objects, strings.TrimSuffix(at.Prefix, "/"))
+	return destination.Under(objects, strings.TrimSuffix(b.at.Prefix, "/"))
+}
+
+// newKey returns the key of a request that begins an object, or nil.
+func newKey(parameters any) *string {
+	switch in := parameters.(type) {
+	case *awss3.PutObjectInput:
+		return in.Key
+	case *awss3.CreateMultipartUploadInput:
+		return in.Key
+	}
+	return nil
 }
 
 // browser replaces the listing of package s3, which can be incomplete in SeaweedFS.

@@ -40,7 +40,7 @@ func (b *Bucket) writeHeaders(ctx context.Context, info store.Info) (map[string]
 	if _, taken := info.Headers[notesHeader]; taken {
 		return nil, stream.Errorf(stream.CodeInvalidArgument, "%s is reserved; give the metadata another name", notesHeader)
 	}
-	encrypts, err := b.Encrypts(ctx, info.Headers[encryptionHeader], info.Headers[kmsKeyHeader])
+	encrypts, err := b.store.Encrypts(ctx, info.Headers[encryptionHeader], info.Headers[kmsKeyHeader])
 	if err != nil {
 		return nil, err
 	}

@@ -82,7 +82,7 @@ func (b *Bucket) SetEncryption(ctx context.Context, e Encryption) (bool, error) 
 	if !b.IsReal() {
 		return false, nil
 	}
-	if works, err := b.Encrypts(ctx, e.Algorithm, e.Key); !works {
+	if works, err := b.store.Encrypts(ctx, e.Algorithm, e.Key); !works {
 		return false, err
 	}
 	_, err := b.client.PutBucketEncryption(ctx, &s3.PutBucketEncryptionInput{
@@ -111,9 +111,9 @@ func (b *Bucket) DeleteEncryption(ctx context.Context) error {
 }
 
 // Encrypts reports whether the store encrypts an object that asks for that algorithm and KMS key.
-func (b *Bucket) Encrypts(ctx context.Context, algorithm, key string) (bool, error) {
+func (s *Store) Encrypts(ctx context.Context, algorithm, key string) (bool, error) {
 	if algorithm == "" {
 		return false, nil
 	}
-	return b.store.honors(ctx, encryption(algorithm, key))
+	return s.honors(ctx, encryption(algorithm, key))
 }
