@@ -2,6 +2,7 @@
 
 import gzip
 import http.client
+import io
 import json
 import os
 import random
@@ -141,7 +142,10 @@ def test_multipart(served, at):
     for _ in range(2):  # as after a lost response
         s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": parts}, ChecksumCRC32=crc32(LARGE + b"123"), IfNoneMatch="*")
     assert (content(s3, *at.values()), s3.head_object(**at)["Metadata"]) == (LARGE + b"123", {"k": "v"})
-    assert content(s3, *at.values(), PartNumber=1) == LARGE
+    with refused("NotImplemented"):  # the parts were 1 and 7
+        content(s3, *at.values(), PartNumber=2)
+    s3.upload_fileobj(io.BytesIO(LARGE), *at.values())
+    assert content(s3, *at.values(), PartNumber=2) == LARGE[8 << 20:]
     part = {"PartNumber": 1, "ETag": s3.upload_part(**other, PartNumber=1, Body=b"late")["ETag"]}
     with refused("PreconditionFailed"):
         s3.complete_multipart_upload(**other, MultipartUpload={"Parts": [part]}, IfNoneMatch="*")

@@ -240,6 +240,11 @@ func (b *Bucket) complete(ctx context.Context, key, id string, c store.Completio
 	if err := b.checkFolders(ctx, key); err != nil {
 		return info, err
 	}
+	if n := len(c.Parts); n > 0 && c.Parts[n-1].Number != n {
+		if err := b.store.existingPrivate().putBytes(ctx, gapsFolder+id, nil); err != nil {
+			return info, err
+		}
+	}
 	out, err := b.client.CompleteMultipartUpload(ctx, in)
 	if err != nil {
 		return info, b.translateWrite(ctx, key, in.IfMatch, err)

@@ -22,6 +22,7 @@ const (
 
 	uploadsFolder = "uploads/"
 	partsFolder   = "parts/"
+	gapsFolder    = "gaps/" // marks completed uploads whose part numbers had gaps
 	resultsFolder = "results/"
 	probesFolder  = "probes/"
 )

@@ -141,7 +141,14 @@ func (c *content) openPart(o *backend.Object, number int) (err error) {
 	if beyond := number > max(o.PartCount, 1); beyond && (err == nil || err == errRange) || errors.Is(err, store.ErrInvalidPart) {
 		return backend.ErrNoPart
 	}
-	return err
+	if err != nil || !uploadID.MatchString(o.UploadID) {
+		return err
+	}
+	s := c.bucket.store
+	if _, err = s.existingPrivate().head(c.ctx, gapsFolder+o.UploadID, ""); err == nil { // SeaweedFS would return another range
+		return s.unsupported("reading a part of an object whose part numbers had gaps; use a Range")
+	}
+	return ifPresent(err)
 }
 
 // Reader implements backend.Content.
