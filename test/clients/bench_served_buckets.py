@@ -1,4 +1,4 @@
-"""Moves 1 GiB through a node with TLS and strict auth, and directly to its SeaweedFS without TLS. See docs/benchmarks.md."""
+"""Moves 1 GiB directly to SeaweedFS, and through a node with strict auth, without TLS and with it. See docs/benchmarks.md."""
 
 import pathlib
 import random
@@ -13,7 +13,7 @@ from nodes import running
 from test_buckets import MIB, client, new_key
 from test_served_buckets import store, tls  # noqa: F401
 
-ROUNDS = 5
+ROUNDS = 3
 
 
 def memory_mib(node, field):
@@ -31,25 +31,21 @@ def test_rates(store, tls, tmp_path):  # noqa: F811
                               check=True, capture_output=True, text=True).stdout
         assert str(1024 * MIB) in size.split()
 
-    work = {
-        "PUT": lambda s3, at: curl(s3, "put_object", at, "-T", source),
-        "GET": lambda s3, at: curl(s3, "get_object", at),
-        "boto3 upload_file": lambda s3, at: s3.upload_file(source, *at.values()),
-        "boto3 download_file": lambda s3, at: s3.download_file(*at.values(), tmp_path / "target"),
-    }
-    with running("--auth", "strict", "--serve-buckets", "--delivery-to", "s3://shared/lake" + store.parameters, *tls.flags) as node:
-        through = client(node.endpoint, new_key(node), verify=tls.ca, signature_version="s3v4")
-        through.create_bucket(Bucket="bench")
-        direct = boto3.client("s3", endpoint_url=store.meta.endpoint_url, config=Config(signature_version="s3v4"))
-        ways = [("direct", direct, {"Bucket": "shared", "Key": "direct"}), ("node", through, {"Bucket": "bench", "Key": "k"})]
-        seconds, before = {}, memory_mib(node, "VmHWM")
+    flags = "--auth", "strict", "--serve-buckets", "--delivery-to"
+    with running(*flags, "s3://shared/plain" + store.parameters) as plain, running(*flags, "s3://shared/tls" + store.parameters, *tls.flags) as secured:
+        nodes = {"without TLS": plain, "with TLS": secured}
+        ways = {"direct": (boto3.client("s3", endpoint_url=store.meta.endpoint_url, config=Config(signature_version="s3v4")), "shared")}
+        for way, node in nodes.items():
+            ways[way] = client(node.endpoint, new_key(node), verify=tls.ca, signature_version="s3v4"), "bench"
+            ways[way][0].create_bucket(Bucket="bench")
+        seconds, before = {}, memory_mib(secured, "VmHWM")
         for number in range(ROUNDS):
-            for name, move in work.items():
-                for way, s3, at in ways[::-1] if number % 2 else ways:
+            for operation, more in ("put_object", ("-T", source)), ("get_object", ()):
+                for way in reversed(ways) if number % 2 else ways:
                     begun = time.monotonic()
-                    move(s3, at)
-                    seconds.setdefault((name, way), []).append(time.monotonic() - begun)
-        for name in work:
-            ratios = [a / b for a, b in zip(seconds[name, "direct"], seconds[name, "node"], strict=True)]
-            print(f"{name}: {1024 / statistics.median(seconds[name, 'node']):.0f} MiB/s, {statistics.median(ratios):.2f} of direct ({min(ratios):.2f} to {max(ratios):.2f})")
-        print(f"peak memory of the node: {before:.0f} MiB before, {memory_mib(node, 'VmHWM'):.0f} MiB after")
+                    curl(ways[way][0], operation, {"Bucket": ways[way][1], "Key": "k"}, *more)
+                    seconds.setdefault((operation, way), []).append(time.monotonic() - begun)
+        for (operation, way), times in seconds.items():
+            ratios = [a / b for a, b in zip(seconds[operation, "direct"], times, strict=True)]
+            print(f"{operation}, {way}: {1024 / statistics.median(times):.0f} MiB/s, {statistics.median(ratios):.2f} of direct ({min(ratios):.2f} to {max(ratios):.2f})")
+        print(f"peak memory of the node with TLS: {before:.0f} MiB before, {memory_mib(secured, 'VmHWM'):.0f} MiB after")

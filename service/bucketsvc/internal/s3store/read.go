@@ -185,3 +185,8 @@ func (d download) Read(p []byte) (int, error) {
 	}
 	return n, err
 }
+
+// WriteTo copies in larger steps than io.Copy, which saves system calls and resets of timers.
+func (d download) WriteTo(w io.Writer) (int64, error) {
+	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{d}, make([]byte, min(d.span.Length, smallBody)))
+}
