@@ -154,6 +154,7 @@ func TestDoctorOnATerminal(t *testing.T) {
 	startDev(t, t.TempDir(), "--nodes", "3")
 	masked := func(screen string) string {
 		screen = ofMachine.ReplaceAllString(screen, "#     $1\n")
+		screen = regexp.MustCompile(`(?s)in one directory, .*?no other copy`).ReplaceAllString(screen, "in one directory, #") // its path decides where the line wraps
 		return regexp.MustCompile(`(?m)^\d+ findings, \d+ warnings?, \d+ failures?$`).ReplaceAllString(screen, "# findings")
 	}
 	testenv.Eventually(t, "every group has its replicas", func() bool {
