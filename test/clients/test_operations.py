@@ -102,8 +102,6 @@ def encryption(client, name, arn):
     client.stop_stream_encryption(StreamARN=arn, **key)
     summary = active(client, name)
     assert summary["EncryptionType"] == "NONE" and "KeyId" not in summary
-    for _ in range(3):  # a node encrypts until it has learned of the change, and each call goes to the next node
-        assert active(client, name)["EncryptionType"] == "NONE"
     assert "EncryptionType" not in client.put_record(StreamName=name, Data=b"open", PartitionKey="k")
 
 

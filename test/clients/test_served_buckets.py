@@ -30,6 +30,7 @@ from test_buckets import (
     runnel,
 )
 
+pytestmark = pytest.mark.own_nodes
 SECRET = b"tiered records"
 
 
@@ -73,7 +74,6 @@ def at(served):
     return {"Bucket": served.bucket, "Key": new_name("key")}
 
 
-@pytest.mark.own_nodes
 def test_objects(served, store, at, tmp_path):
     s3 = served.s3
     at["Key"] += "/year=2026/a b+c&<é>%2F%2e%2e?.html"
@@ -104,7 +104,6 @@ def test_objects(served, store, at, tmp_path):
         assert content(s3, *at.values()) == body
 
 
-@pytest.mark.own_nodes
 @pytest.mark.parametrize("new", [b"new", LARGE], ids=["small", "streamed"])
 def test_a_rejected_upload_changes_nothing(served, at, new):
     s3 = served.s3
@@ -121,7 +120,6 @@ def test_a_rejected_upload_changes_nothing(served, at, new):
     assert content(s3, *at.values()) == new
 
 
-@pytest.mark.own_nodes
 def test_multipart(served, at):
     s3, source = served.s3, at | {"Key": at["Key"] + "-source"}
     s3.put_object(**source, Body=b"0123456789")
@@ -153,7 +151,6 @@ def test_multipart(served, at):
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=at["Bucket"], Prefix=at["Key"])
 
 
-@pytest.mark.own_nodes
 def test_listings_are_complete_and_in_order(served, at):
     s3, root, draw = served.s3, at["Key"] + "/", random.Random(1)
     names = {"/".join(draw.choices(["a", "ab", "a-b", "a-b.c", "b"], k=draw.randrange(3)) + [draw.choice(["a.x", "ab.x", "c"])]) for _ in range(40)} | {"b/", "empty/"}
@@ -173,7 +170,6 @@ def test_listings_are_complete_and_in_order(served, at):
                 assert got == sorted(want), (prefix, delimiter, operation, size)
 
 
-@pytest.mark.own_nodes
 def test_clients_cannot_leave_their_buckets(served, store, at):
     s3, bucket = served.s3, at["Bucket"]
     up = ["..", "..", "tier", "secret"] if not served.real else ["..", "shared", "tier", "secret"]
@@ -196,7 +192,6 @@ def test_clients_cannot_leave_their_buckets(served, store, at):
     assert content(store, "shared", "tier/secret") == SECRET
 
 
-@pytest.mark.own_nodes
 def test_only_created_and_assigned_buckets_are_served(served, store, tmp_path):
     s3, name = served.s3, new_name("existing")
     if served.real:
@@ -240,7 +235,6 @@ def begin_upload(s3, tls, at, size):
     return connection
 
 
-@pytest.mark.own_nodes
 def test_a_late_upload_misses_the_next_owner_of_its_bucket(served, tls):
     guest, at = served.connect(new_key(served, "--for-account", GUEST)), {"Bucket": new_name("reused"), "Key": "k"}
     guest.create_bucket(Bucket=at["Bucket"])
@@ -252,7 +246,6 @@ def test_a_late_upload_misses_the_next_owner_of_its_bucket(served, tls):
     assert (late.getresponse().status, content(served.s3, *at.values())) == (404, b"mine")
 
 
-@pytest.mark.own_nodes
 def test_slow_transfers_hold_up_only_their_account(served, tls, at):
     guest, bucket = served.connect(new_key(served, "--for-account", GUEST)), new_name("slow")
     guest.create_bucket(Bucket=bucket)
@@ -265,7 +258,6 @@ def test_slow_transfers_hold_up_only_their_account(served, tls, at):
         connection.close()
 
 
-@pytest.mark.own_nodes
 def test_queries_fail_on_keys_that_cannot_be_served(served, tmp_path):
     (tmp_path / "key").write_text(json.dumps(served.admin))
     table = f"CREATE EXTERNAL TABLE t (n int) PARTITIONED BY (p string) STORED AS PARQUET LOCATION 's3://{served.bucket}/t/'"
@@ -276,7 +268,6 @@ def test_queries_fail_on_keys_that_cannot_be_served(served, tmp_path):
     assert "both a file and a folder" in result.stderr and content(served.s3, served.bucket, "t/p=taken") == b"an object"
 
 
-@pytest.mark.own_nodes
 def test_keys_that_cannot_be_served_and_another_store(tmp_path):
     """Runnel's own directory stands in for a store that, like Amazon S3, has keys with backslashes."""
     with running() as first, running() as second:
@@ -296,7 +287,6 @@ def test_keys_that_cannot_be_served_and_another_store(tmp_path):
         assert "not the store in which the bucket was created" in str(caught.value)
 
 
-@pytest.mark.own_nodes
 def test_backups_stay_out_of_served_buckets(served, store):
     inside = "s3://{Bucket}/{Key}".format(**served.in_store(served.bucket, "backups"))
     alias = store.parameters.replace("127.0.0.1", "localhost")
@@ -311,7 +301,6 @@ def test_backups_stay_out_of_served_buckets(served, store):
         assert result.returncode == 0, result.stderr
 
 
-@pytest.mark.own_nodes
 def test_versioning_and_encryption(served, store):
     s3, bucket = served.s3, new_name("versioned")
     at = {"Bucket": bucket, "Key": "a/k"}
@@ -356,14 +345,12 @@ def test_versioning_and_encryption(served, store):
     s3.delete_bucket(Bucket=bucket)
 
 
-@pytest.mark.own_nodes
 def test_delivery_creates_its_bucket(served):
     name = new_name("delivered")
     deliver(served.connect(service="firehose"), name)
     assert content(served.s3, name, until(lambda: keys(served.s3, name))[0]) == b"delivered"
 
 
-@pytest.mark.own_nodes
 
 
 def test_delivery_rejects_a_key_that_the_store_lacks(served):
@@ -392,7 +379,6 @@ def test_invalid_settings(tmp_path, flags, problem):
     assert result.returncode == 2 and problem in result.stderr
 
 
-@pytest.mark.own_nodes
 def test_an_outage_is_named_and_delivery_waits(store, tmp_path):
     dead = f"http://127.0.0.1:{free_ports('s3')['s3']}"
     flags = "--data-dir", tmp_path, "--serve-buckets", "--delivery-to"
@@ -416,7 +402,6 @@ def test_an_outage_is_named_and_delivery_waits(store, tmp_path):
         keys(client(node.endpoint), "waits")
 
 
-@pytest.mark.own_nodes
 def test_three_nodes_and_the_loss_of_one(store):
     with cluster("--serve-buckets", "--delivery-to", "s3://shared/three" + store.parameters) as members:
         nodes = [client(m.endpoint, attempts=10) for m in members]
