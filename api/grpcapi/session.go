@@ -14,8 +14,8 @@ import (
 	"github.com/runnel-io/runnel/proto/runnel/wire"
 )
 
-// session is a call with many messages. Who makes it is asked once; what he may, once for
-// each stream and consumer that he names, and then every watchEvery and after each change of Access.Revision.
+// session is a call with many messages. The caller is authenticated once. It is authorized once for each stream
+// and consumer that it names, and again every watchEvery and after each change of Access.Revision.
 type session struct {
 	gate    *gate
 	caller  auth.Caller

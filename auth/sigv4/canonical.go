@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// canonical appends the canonical request of r to b, with the headers in guess replacing those of r.
+// canonical appends the canonical request of r to b, with the headers in guess replacing r's own headers.
 // It returns nil if a signed header is missing, because no signature can then match.
 func (s *Signature) canonical(b []byte, r *http.Request, guess map[string]string, query url.Values, length int, payloadHash string) []byte {
 	b = append(b, r.Method...)

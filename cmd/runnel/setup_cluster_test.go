@@ -72,7 +72,7 @@ func TestClusterFromBundles(t *testing.T) {
 	hosts := []string{"127.0.0.2", "127.0.0.3", "127.0.0.4"}
 	l, err := net.Listen("tcp", hosts[0]+":0")
 	if err != nil {
-		t.Skipf("this system has only one loopback address: %v", err)
+		testenv.Missing(t, "the loopback addresses 127.0.0.2 to 127.0.0.4", "add them as aliases of the loopback interface")
 	}
 	noError(t, l.Close())
 	addrs, err := freeport.Addrs(4)

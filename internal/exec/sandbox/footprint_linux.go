@@ -62,7 +62,7 @@ func largest(all []*watched, members map[int][]procfs.Proc) (child *watched, mos
 			status, _ := proc.NewStatus() // zero if it has just ended
 			private, mapped = private+int64(status.RssAnon+status.VmPTE), mapped+int64(status.RssShmem)
 		}
-		bytes := private + max(mapped, inFiles[c]) // the mapped pages may be those of the files
+		bytes := private + max(mapped, inFiles[c]) // the mapped pages may belong to the same files
 		if total += bytes; child == nil || bytes > most {
 			child, most = c, bytes
 		}

@@ -84,7 +84,7 @@ func digests(files map[string][]byte) map[string]string {
 	return all
 }
 
-// modeOf returns the mode of an installed file. Its owner is root, and its group that of the node.
+// modeOf returns the mode of an installed file. The file belongs to root and to the node's group.
 func modeOf(name string) fs.FileMode {
 	switch {
 	case name == Environment: // systemd reads it

@@ -119,7 +119,7 @@ func (p *plan) address(listener, host string) string {
 	return net.JoinHostPort(host, p.port(listener, host))
 }
 
-// addresses returns those of all nodes, with the node first at the front.
+// addresses returns the addresses of all nodes, beginning with the node that the parameter first names.
 func (p *plan) addresses(listener, first string) string {
 	all := []string{p.address(listener, first)}
 	for _, host := range p.Hosts {

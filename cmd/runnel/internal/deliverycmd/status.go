@@ -44,7 +44,7 @@ func clusterLetters(ctx context.Context, c *client.Client, name string) (*cluste
 	defer cancel()
 	u, err := c.DeadLetterUsage(ctx, name)
 	switch {
-	case err != nil && stream.CodeOf(err) != stream.CodeInternal: // that of an older node, which lacks the service
+	case err != nil && stream.CodeOf(err) != stream.CodeInternal: // an older node lacks the service, which gives CodeInternal
 		return nil, err
 	case !u.InCluster && u.Records == 0:
 		return nil, nil

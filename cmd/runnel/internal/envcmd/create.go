@@ -33,7 +33,7 @@ func newCreate(std cli.Stdio) *cobra.Command {
 	addBalancer(c.Settings, &c.balancer)
 	addSyntax(c.Settings, &c.syntax)
 	c.Settings.Add(config.Setting{
-		Name: "ca-path", Usage: "absolute `PATH` of the CA certificate on the application's machine (default: that of --tls-ca)",
+		Name: "ca-path", Usage: "absolute `PATH` of the CA certificate on the application's machine (default: the path in --tls-ca)",
 		Parse: cli.OptionalValue(func(text string) error {
 			if c.caPath = text; !filepath.IsAbs(text) {
 				return fmt.Errorf("%q is not an absolute path", text)
@@ -90,7 +90,7 @@ func (c *creator) create(ctx context.Context, cmd *cobra.Command, name string) e
 	if c.Config.CA != "" {
 		values["RUNNEL_TLS_CA"] = cmp.Or(ca, config.SystemCA)
 	}
-	if err := c.deliver(values); err != nil { // nobody has the secret, so the key is useless
+	if err := c.deliver(values); err != nil { // the secret is lost, so the key is useless
 		return errors.Join(err, conn.DeleteKey(ctx, k.ID))
 	}
 	if c.out != "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
 
-// Errors in addition to those of package store. Their texts, with any detail, are fit for users.
+// A Bucket can return these errors as well as the errors of package store. Their texts may be shown to users.
 var (
 	ErrNoPart       = errors.New("the object has no part with that number")
 	ErrNoVersion    = errors.New("the specified version does not exist")
