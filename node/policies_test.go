@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
+	"github.com/runnel-io/runnel/keyring"
 )
 
 const (
@@ -41,13 +42,17 @@ func startPolicyTrio(t *testing.T) *policyTrio {
 		c.hosts[i] = c.fabric.AddHost()
 		join = append(join, c.hosts[i].Addr(peerPort))
 	}
-	buckets := t.TempDir()
+	buckets, ring := t.TempDir(), &keyring.Ring{}
+	if _, err := ring.Create(keyring.DefaultAlias, time.Now()); err != nil {
+		t.Fatal(err)
+	}
 	c.trio = startTrio(t, func(i int, cfg *Config) {
 		peer, err := c.hosts[i].Listen(peerPort)
 		if err := errors.Join(err, cfg.Peer.Close()); err != nil {
 			t.Error(err)
 		}
 		cfg.Peer, cfg.Dial, cfg.Join, cfg.Broker.Advertised.Peer = peer, c.hosts[i].Dial, join, join[i]
+		cfg.Keys = ring
 		cfg.Auth, cfg.HTTP, cfg.GRPC, cfg.Delivery.Place.Dir = auth.Strict, testnet.Listen(t), testnet.Listen(t), buckets
 	})
 	t.Cleanup(c.fabric.Heal)

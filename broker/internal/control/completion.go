@@ -2,26 +2,31 @@ package control
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/cluster"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 )
 
 // MaxCompletionWait bounds how long a call waits for its change under Config.AwaitChanges.
 const MaxCompletionWait = 10 * time.Second
 
+// catchUpTimeout is how long a node that does not respond delays a change of a stream's settings.
+const catchUpTimeout = 2 * time.Second
+
 // awaitChange waits until the change that the metadata leader accepted for a request is complete.
 // A timeout is not an error: the change continues, and the caller sees it in progress, as on AWS.
 //
-// The wait is on the node that the client called and reads only that node's metadata, so it needs
+// The wait is on the node that the client called and watches that node's metadata, so it needs
 // nothing of the leader's program version and survives a change of leader.
 func (svc *Service) awaitChange(ctx context.Context, request any) {
 	if !svc.cfg.AwaitChanges || svc.cfg.LifecycleDelay > 0 {
 		return
 	}
-	pending := svc.pendingChange(request)
-	if pending == nil {
+	pending, everywhere := svc.pendingChange(request), affectsPuts(request)
+	if pending == nil && !everywhere {
 		return
 	}
 	limit := MaxCompletionWait
@@ -32,6 +37,12 @@ func (svc *Service) awaitChange(ctx context.Context, request any) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	defer context.AfterFunc(svc.cluster.Context(), cancel)()
+	if everywhere {
+		svc.awaitNodes(ctx)
+	}
+	if pending == nil {
+		return
+	}
 	// Until this node has applied the change, its metadata would show nothing pending.
 	for svc.cluster.ReadBarrier(ctx) != nil && ctx.Err() == nil {
 		retry.Sleep(ctx, minBackoff)
@@ -43,6 +54,33 @@ func (svc *Service) awaitChange(ctx context.Context, request any) {
 			return
 		}
 	}
+}
+
+// affectsPuts reports whether a request changes a setting that each node applies to puts from its own metadata.
+func affectsPuts(request any) bool {
+	switch request.(type) {
+	case *metadata.SetEncryption, *metadata.SetMaxRecordSize, *metadata.SetDistribution, *metadata.SetMode, *metadata.SetCompression:
+		return true
+	}
+	return false
+}
+
+// awaitNodes waits until every node has applied the committed metadata. A node that is down, cut off or of an
+// older release catches up by itself, so its error is ignored. The data groups reject its unencrypted records meanwhile.
+func (svc *Service) awaitNodes(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, n := range svc.meta.Topology().Nodes {
+		if n.State != metadata.NodeRemoved {
+			calls.Go(func() { _, _ = cluster.AtNode(ctx, svc.cluster, n.ID, callCatchUp, cluster.Empty{}) })
+		}
+	}
+	calls.Wait()
+}
+
+func (svc *Service) handleCatchUp(ctx context.Context, none cluster.Empty) (cluster.Empty, error) {
+	return none, svc.cluster.ReadBarrier(ctx)
 }
 
 // pendingChange returns a function that watches what a request changes, or nil if the request is

@@ -68,6 +68,7 @@ var (
 	callSetting   = cluster.Call[[]byte, SettingResult]{Name: "metadata.settle"}
 	callTagStream = cluster.Call[[]byte, SettingResult]{Name: "metadata.tag-stream"}
 	callRead      = cluster.Call[readCall, uint64]{Name: "metadata.look", Idempotent: true}
+	callCatchUp   = cluster.Call[cluster.Empty, cluster.Empty]{Name: "node.catch-up", Idempotent: true}
 )
 
 // New returns a node's control plane and registers its peer calls. The caller must pass the
@@ -94,6 +95,7 @@ func New(groups *shardgroup.Service, keys *encryption.Service, cfg Config) *Serv
 	cluster.Handle(c, callSetting, svc.handleSetting)
 	cluster.Handle(c, callTagStream, svc.handleTagStream)
 	cluster.Handle(c, callRead, svc.handleRead)
+	cluster.Handle(c, callCatchUp, svc.handleCatchUp)
 	cluster.Handle(c, callMove, svc.handleMove)
 	return svc
 }
