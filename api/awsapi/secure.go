@@ -24,8 +24,9 @@ func (l *secureListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := tls.Server(c, l.config)
-	return &secureConn{t, t}, nil
+	joiner := &recordJoiner{Conn: c}
+	t := tls.Server(joiner, l.config)
+	return &secureConn{t, t, joiner}, nil
 }
 
 // secureConn hides the *tls.Conn from net/http, which then detects the protocol from the client's
@@ -33,8 +34,11 @@ func (l *secureListener) Accept() (net.Conn, error) {
 // The first Read performs the TLS handshake.
 type secureConn struct {
 	net.Conn
-	tls *tls.Conn
+	tls    *tls.Conn
+	joiner *recordJoiner
 }
+
+func (c *secureConn) Write(p []byte) (int, error) { return c.joiner.writeThrough(c.tls, p) }
 
 // Read responds with a plain HTTP error if the client does not use TLS.
 func (c *secureConn) Read(p []byte) (int, error) {

@@ -156,3 +156,50 @@ func TestClearTextToTLS(t *testing.T) {
 		t.Errorf("%q", answer)
 	}
 }
+
+// countedConn counts the writes to a connection.
+type countedConn struct {
+	net.Conn
+	writes int
+}
+
+func (c *countedConn) Write(p []byte) (int, error) {
+	c.writes++
+	return c.Conn.Write(p)
+}
+
+func TestRecordsOfALargeWriteAreJoined(t *testing.T) {
+	_, files := encrypted(t, handler(reply))
+	certificate, err := files.Load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	near, far := net.Pipe()
+	defer near.Close()
+	network := &countedConn{Conn: near}
+	joiner := &recordJoiner{Conn: network}
+	server := tls.Server(joiner, &tls.Config{Certificates: []tls.Certificate{*certificate}})
+	client := tls.Client(far, &tls.Config{InsecureSkipVerify: true})
+	// The first write includes the handshake.
+	for _, size := range []int{1 << 20, 1, recordBytes, recordBytes + 1, 2 * recordBytes, 256 << 10, 256<<10 + 1, 3<<20 + 7} {
+		sent, received := make([]byte, size), make([]byte, size)
+		_, _ = rand.Read(sent)
+		read := make(chan error)
+		go func() {
+			_, err := io.ReadFull(client, received)
+			read <- err
+		}()
+		network.writes = 0
+		handshaken := server.ConnectionState().HandshakeComplete
+		if n, err := joiner.writeThrough(server, sent); n != size || err != nil || <-read != nil || !bytes.Equal(sent, received) {
+			t.Fatalf("%d bytes: wrote %d, %v", size, n, err)
+		}
+		if most := 1 + size/(256<<10); handshaken && network.writes > most {
+			t.Errorf("%d bytes took %d writes, want at most %d", size, network.writes, most)
+		}
+	}
+	_ = far.Close()
+	if _, err := joiner.writeThrough(server, make([]byte, 3*recordBytes)); err == nil {
+		t.Error("a write to a closed connection succeeds")
+	}
+}
