@@ -20,9 +20,12 @@ func (s *Service) UseStore(ctx context.Context, cfg appconfig.Buckets, roots *x5
 		return nil
 	}
 	s.buckets.Remote, err = s3store.Open(ctx, s3store.Config{
-		URL: cfg.Store, TierTo: cfg.TierTo, Name: s.buckets.Delivery.BucketPlace().Remote, Roots: roots,
-		Cluster: func() string { return restorehold.Cluster(s.env) },
+		URL: cfg.Store, TierTo: cfg.TierTo, Name: s.buckets.Delivery.BucketPlace().Remote, Roots: roots, Logger: s.env.Logger,
+		Cluster: func() string { return restorehold.Cluster(s.env) }, ClashingAtPeers: s.clashingAtPeers,
 	})
+	if err == nil {
+		callClashing.Handle(s.env.Broker, s.handleClashing)
+	}
 	s.buckets.Delivery.Served = s.buckets
 	return err
 }

@@ -27,7 +27,7 @@ def seaweedfs(bucket):
         server = subprocess.Popen(
             ["weed", "server", "-dir", directory, "-ip", "127.0.0.1", "-s3", "-s3.config", identities, "-s3.port.iceberg", "0",
              "-master.volumeSizeLimitMB", "64", "-volume.max", "200", "-master.telemetry=false",
-             *(f"-{name}={port}" for name, port in ports.items())], cwd=directory, env={**os.environ, "TMPDIR": directory})
+             *(f"-{name}={port}" for name, port in ports.items())], cwd=directory, env={**os.environ, "TMPDIR": directory, "WEED_S3_SSE_KEY": "test"})
 
         def stores():
             assert server.poll() is None, "SeaweedFS has ended"

@@ -151,23 +151,100 @@ def test_multipart(served, at):
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=at["Bucket"], Prefix=at["Key"])
 
 
+def is_old(store):
+    """Reports whether the store is a release of SeaweedFS whose listings the node has to correct."""
+    release = store.list_buckets()["ResponseMetadata"]["HTTPHeaders"]["server"].split()[-1]
+    return [*map(int, release.split("."))] < [4, 53]
+
+
+def new_versioned_bucket(s3):
+    bucket = new_name("versioned")
+    s3.create_bucket(Bucket=bucket)
+    s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    return bucket
+
+
 def test_listings_are_complete_and_in_order(served, at):
-    s3, root, draw = served.s3, at["Key"] + "/", random.Random(1)
+    check_listings(served.s3, at["Bucket"], at["Key"] + "/", versioned=False)
+    if served.real:
+        check_listings(served.s3, new_versioned_bucket(served.s3), "", versioned=True)
+
+
+def check_listings(s3, bucket, root, versioned):
+    draw = random.Random(1)
     names = {"/".join(draw.choices(["a", "ab", "a-b", "a-b.c", "b"], k=draw.randrange(3)) + [draw.choice(["a.x", "ab.x", "c"])]) for _ in range(40)} | {"b/", "empty/"}
-    for name in *names, "a/deleted/k":
-        s3.put_object(Bucket=at["Bucket"], Key=root + name)
-    s3.delete_object(Bucket=at["Bucket"], Key=root + "a/deleted/k")
+    names |= {"c/z/k", "c/z/k-2", "c/z/k.txt"}
+    names -= {"c"}
+    deleted = ["a/deleted/k", *(name for i in range(6) for name in (f"c/{i}/k", f"c/z/{i}"))]  # more than a page's margin in an old SeaweedFS
+    for name in *names, *deleted:
+        s3.put_object(Bucket=bucket, Key=root + name)
+    for name in deleted:
+        s3.delete_object(Bucket=bucket, Key=root + name)
     for folder in "a", "a/", "a/deleted/", "b":
         with refused("NoSuchKey"):
-            content(s3, at["Bucket"], root + folder)
-    for prefix in "", "a", "a/", "a/a", "b/", "none/":
+            content(s3, bucket, root + folder)
+    for prefix in "", "a", "a/", "a/a", "b/", "c/", "c/z/", "none/":
         for delimiter in "", "/", "-":
-            matching = [name for name in names if name.startswith(prefix)]
-            want = {root + prefix + "".join(name[len(prefix):].partition(delimiter or "\0")[:2]) for name in matching}
             for operation, size in ("list_objects", 1), ("list_objects_v2", 3), ("list_objects_v2", 1000), ("list_object_versions", 2):
-                pages = s3.get_paginator(operation).paginate(Bucket=at["Bucket"], Prefix=root + prefix, Delimiter=delimiter, PaginationConfig={"PageSize": size})
-                got = [key for page in pages for key in sorted(jmespath.search("[Contents[].Key, Versions[].Key, CommonPrefixes[].Prefix][]", page))]
-                assert got == sorted(want), (prefix, delimiter, operation, size)
+                stored = {*names, *deleted} if versioned and operation == "list_object_versions" else names
+                want = {root + prefix + "".join(name[len(prefix):].partition(delimiter or "\0")[:2]) for name in stored if name.startswith(prefix)}
+                pages = s3.get_paginator(operation).paginate(Bucket=bucket, Prefix=root + prefix, Delimiter=delimiter, PaginationConfig={"PageSize": size})
+                listed = [sorted(jmespath.search("[Contents[].Key, Versions[].Key, CommonPrefixes[].Prefix][]", page)) for page in pages]
+                got = [key for page in listed for key in page]
+                assert all(listed[:-1]) or operation == "list_object_versions", "a page before the last is empty"
+                assert got == sorted(want), (prefix, delimiter, operation, size, versioned)
+
+
+@pytest.mark.parametrize("served", ["buckets"], indirect=True)
+def test_a_listing_of_many_versions_is_complete_or_fails(served, store):
+    bucket = new_versioned_bucket(served.s3)
+    names = [f"many/{i:03}{suffix}" for i in range(501) for suffix in ("", ".txt")]
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda name: store.put_object(Bucket=bucket, Key=name), names))
+
+    def listed(operation, prefix):
+        return list(served.s3.get_paginator(operation).paginate(Bucket=bucket, Prefix=prefix).search("[Versions, Contents][].Key"))
+
+    for operation in "list_object_versions", "list_objects_v2":
+        assert listed(operation, "many/1") == names[200:400]
+        if is_old(store):
+            with pytest.raises(ClientError, match="more than 1000 versions"):
+                listed(operation, "")
+        else:
+            assert listed(operation, "") == names
+
+
+def check_clashing_uploads(first, second, bucket, root):
+    """Uploads a key and a key below it at the same time. At most one may succeed."""
+
+    def stores(s3, key):
+        try:
+            return s3.put_object(Bucket=bucket, Key=key, Body=b"x")
+        except ClientError as error:
+            assert error.response["Error"]["Code"] == "KeyConflict"
+            return None
+
+    with ThreadPoolExecutor(2) as pool:
+        for i in range(40):
+            pair = [f"{root}-{i:02}", f"{root}-{i:02}/below"]
+            stored = [key for key, result in zip(pair, pool.map(stores, (first, second), pair), strict=True) if result]
+            assert keys(first, bucket, Prefix=pair[0]) == stored != pair
+
+
+def test_uploads_of_clashing_keys(served, tls, at):
+    s3, below = served.s3, at | {"Key": at["Key"] + "/below"}
+    late = begin_upload(s3, tls, below, len(LARGE))
+    with refused("KeyConflict"):
+        s3.put_object(**at)
+    late.send(LARGE)
+    assert (late.getresponse().status, content(s3, *below.values())) == (200, LARGE)
+    check_clashing_uploads(s3, s3, *at.values())
+
+    with ThreadPoolExecutor(1) as pool:  # uploads that fail in any case do not disturb the others
+        doomed = [pool.submit(s3.put_object, **at) for _ in range(40)]
+        while not doomed[-1].done():
+            s3.put_object(**below)
+    assert all("KeyConflict" in str(upload.exception()) for upload in doomed)
 
 
 def test_clients_cannot_leave_their_buckets(served, store, at):
@@ -366,7 +443,8 @@ def test_the_doctor_probes_the_store(served, store):
     findings = json.loads(run("doctor", "--look", "cluster", "--json", "--endpoint", served.grpc).stdout)["findings"]
     said = {result: " ".join(f["seen"] for f in findings if f["check"] == "objects" and f["result"] == result) for result in ("ok", "warn", "fail")}
     assert "conditional uploads" in said["ok"] and "AES256" in said["ok"] and ("versioning" in said["ok"]) == served.real
-    assert "aws:kms" not in said["ok"] and ("byte order" in said["warn"]) == served.real and not said["fail"]
+    assert "aws:kms" not in said["ok"] and "byte order" in said["ok"] and not said["fail"]
+    assert ("SeaweedFS 4.53" in said["warn"]) == is_old(store)
     assert [b["Name"] for b in store.list_buckets()["Buckets"]] == [b["Name"] for b in before]
 
 
@@ -422,6 +500,7 @@ def test_three_nodes_and_the_loss_of_one(store):
         with ThreadPoolExecutor(3) as pool:
             list(pool.map(increment, nodes * 5))
         assert content(nodes[2], *at.values()) == b"15"
+        check_clashing_uploads(*nodes[:2], "counted", "key")
 
         lost, other = (client(m.endpoint, service="athena", attempts=10) for m in members[:2])
         query = {"QueryExecutionId": lost.start_query_execution(QueryString="SELECT * FROM UNNEST(sequence(1, 1500))")["QueryExecutionId"]}
@@ -429,3 +508,4 @@ def test_three_nodes_and_the_loss_of_one(store):
         members[0].kill()
         rows = other.get_paginator("get_query_results").paginate(**query).search("ResultSet.Rows[].Data[0].VarCharValue")
         assert list(rows)[1:] == [str(n) for n in range(1, 1501)]
+        check_clashing_uploads(*nodes[1:], "counted", "later")

@@ -5,6 +5,7 @@ package lifecycle
 import (
 	"errors"
 	"io"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +29,9 @@ func TestExpiryInAnObjectStore(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", deliverytest.BucketKey)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", deliverytest.BucketSecret)
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	objects, err := s3store.Open(ctx, s3store.Config{URL: "s3://?region=us-east-1&endpoint=" + deliverytest.SeaweedFS(t), Cluster: func() string { return "0" }})
+	objects, err := s3store.Open(ctx, s3store.Config{
+		URL: "s3://?region=us-east-1&endpoint=" + deliverytest.SeaweedFS(t), Cluster: func() string { return "0" }, Logger: slog.New(slog.DiscardHandler),
+	})
 	must(err)
 	b := objects.Bucket("lake")
 	testenv.EventuallyNoError(t, "SeaweedFS creates the bucket", func() error { return b.Create(ctx) })

@@ -3,58 +3,114 @@ package s3store
 import (
 	"context"
 	"errors"
-
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
 
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
 
-// checkFolders returns store.ErrClash if an object has the name of one of key's folders. SeaweedFS would
-// turn that object into a folder, omit it from listings, and delete it once the folder is empty.
-func (b *Bucket) checkFolders(ctx context.Context, key string) error {
+// Two keys clash if one is the name of a folder of the other, like a and a/b. Many stores are file systems
+// underneath, and SeaweedFS acknowledges both writes and then loses one of the objects. So a write
+//
+//  1. records its key in the node's memory until the store has responded,
+//  2. asks every node for the recorded keys that clash with its own, and
+//  3. asks the store for objects that clash with it.
+//
+// Of two clashing writes, the one that records its key later finds the other: in step 2 if that is in progress,
+// and in step 3 if it has finished. This needs no lock or lease, because a node's writes end with the node.
+
+// Write names an object that is being written.
+type Write struct {
+	Bucket string `json:"Bucket"`
+	Key    string `json:"Key"`
+}
+
+// writes holds the writes that are in progress on this node.
+type writes struct {
+	mu    sync.Mutex
+	count map[Write]int
+}
+
+func (w *writes) add(write Write, n int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.count == nil {
+		w.count = map[Write]int{}
+	}
+	if w.count[write] += n; w.count[write] == 0 {
+		delete(w.count, write)
+	}
+}
+
+// Clashing returns the keys that this node is writing and that clash with a write.
+func (s *Store) Clashing(with Write) (keys []string) {
+	s.writes.mu.Lock()
+	defer s.writes.mu.Unlock()
+	for w := range s.writes.count {
+		if w.Bucket == with.Bucket && (isBelow(w.Key, with.Key) || isBelow(with.Key, w.Key)) {
+			keys = append(keys, w.Key)
+		}
+	}
+	return keys
+}
+
+func isBelow(key, name string) bool {
+	rest, ok := strings.CutPrefix(key, name)
+	return ok && strings.HasPrefix(rest, "/")
+}
+
+// beginWrite returns store.ErrClash if key clashes with an object or another write. Otherwise the caller must call
+// done when the store has responded.
+func (b *Bucket) beginWrite(ctx context.Context, key string) (done func(), err error) {
+	s, w := b.store, Write{b.name, key}
+	s.writes.add(w, 1)
+	done = func() { s.writes.add(w, -1) }
+	others := s.Clashing(w)
+	if s.cfg.ClashingAtPeers != nil {
+		others = append(others, s.cfg.ClashingAtPeers(ctx, w)...)
+	}
+	slices.Sort(others)
+	others = slices.Compact(others)
+	err = b.checkClash(ctx, key)
+	for i := 0; i < len(others) && err == nil; i++ {
+		// A write that is bound to fail does not count, or repeating it would block a whole folder.
+		switch err = b.checkClash(ctx, others[i]); {
+		case err == nil:
+			err = fmt.Errorf("%w: an upload of a clashing key is in progress", store.ErrClash)
+		case errors.Is(err, store.ErrClash):
+			err = nil
+		}
+	}
+	if err != nil {
+		done()
+		return nil, err
+	}
+	return done, nil
+}
+
+// checkClash returns store.ErrClash if the store has an object whose key clashes with key.
+func (b *Bucket) checkClash(ctx context.Context, key string) error {
 	var folders []string
 	for i := range len(key) {
 		if key[i] == '/' {
 			folders = append(folders, key[:i])
 		}
 	}
-	return forEach(ctx, len(folders), func(ctx context.Context, i int) error {
-		info, err := b.head(ctx, folders[i], "")
-		if errors.Is(err, store.ErrNoKey) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		if info.Size == 0 { // in a bucket with versioning, SeaweedFS describes a folder as an empty object
-			if first, err := b.firstKey(ctx, folders[i]); err != nil || first != b.at.Prefix+folders[i] {
-				return err
+	return forEach(ctx, len(folders)+1, func(ctx context.Context, i int) (err error) {
+		var clashes bool
+		if i < len(folders) {
+			_, err = b.head(ctx, folders[i], "")
+			if clashes = err == nil; errors.Is(err, store.ErrNoKey) {
+				return nil
 			}
+		} else if !strings.HasSuffix(key, "/") {
+			clashes, err = b.listsAny(ctx, key+"/")
 		}
-		return store.ErrClash
-	})
-}
-
-// firstKey returns the store's first key with that prefix in b, or "" if there is none.
-func (b *Bucket) firstKey(ctx context.Context, prefix string) (string, error) {
-	out, err := b.client.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &b.at.Bucket, Prefix: aws.String(b.at.Prefix + prefix), MaxKeys: aws.Int32(1)})
-	if err != nil || len(out.Contents) == 0 {
-		return "", b.translate(err)
-	}
-	return aws.ToString(out.Contents[0].Key), nil
-}
-
-// translateWrite is translate for a request that writes key. It corrects two responses of SeaweedFS.
-func (b *Bucket) translateWrite(ctx context.Context, key string, ifMatch *string, err error) error {
-	switch code := codeOf(err); {
-	case code == "PreconditionFailed" && ifMatch != nil: // S3 reports a missing object as such
-		if _, err := b.head(ctx, key, ""); errors.Is(err, store.ErrNoKey) {
-			return err
-		}
-	case code == "InternalError": // with several filers, the response to the name of a folder; clients would retry it
-		if below, err := b.firstKey(ctx, key+"/"); err == nil && below != "" {
+		if clashes {
 			return store.ErrClash
 		}
-	}
-	return b.translate(err)
+		return err
+	})
 }

@@ -13,6 +13,7 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/objectstore"
@@ -45,7 +46,14 @@ func (s *Store) newClient(ctx context.Context, parameters url.Values, connection
 		return nil, err
 	}
 	return s3.New(client.Options(), func(o *s3.Options) {
-		o.HTTPClient = watchedClient{o.HTTPClient}
+		watched := watchedClient{o.HTTPClient}
+		o.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
+			response, err := watched.Do(r)
+			if err == nil && response.StatusCode < http.StatusInternalServerError { // else it may be a proxy's
+				s.recognize(response.Header.Get("Server"))
+			}
+			return response, err
+		})
 		o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
 		o.APIOptions = append(o.APIOptions, checkRequests, s.explainFailures)
 	}), nil

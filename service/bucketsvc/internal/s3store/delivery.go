@@ -38,9 +38,11 @@ func (s *Store) checked(name, kmsKey string, before func(ctx context.Context, pa
 					return out, m, err
 				}
 				if key := newKey(in.Parameters); key != nil {
-					if err := b.checkFolders(ctx, strings.TrimPrefix(*key, b.at.Prefix)); err != nil {
+					done, err := b.beginWrite(ctx, strings.TrimPrefix(*key, b.at.Prefix))
+					if err != nil {
 						return out, m, err
 					}
+					defer done()
 				}
 				return next.HandleInitialize(ctx, in)
 			}), middleware.Before)
@@ -53,12 +55,14 @@ func (s *Store) checked(name, kmsKey string, before func(ctx context.Context, pa
 	return destination.Under(objects, strings.TrimSuffix(b.at.Prefix, "/"))
 }
 
-// newKey returns the key of a request that begins an object, or nil.
+// newKey returns the key of a request that begins or completes an object, or nil.
 func newKey(parameters any) *string {
 	switch in := parameters.(type) {
 	case *awss3.PutObjectInput:
 		return in.Key
 	case *awss3.CreateMultipartUploadInput:
+		return in.Key
+	case *awss3.CompleteMultipartUploadInput:
 		return in.Key
 	}
 	return nil

@@ -34,17 +34,12 @@ func (b *Bucket) scope(q store.Query) (s scope, ok bool, err error) {
 	if q.Delimiter == "/" {
 		s.delimiter = &q.Delimiter
 	}
-	if inRange && q.After != q.Prefix { // SeaweedFS would list another folder; listPage drops that one key instead
+	if inRange && q.After != "" {
 		s.marker = aws.String(b.at.Prefix + q.After)
 	}
 	// A page may end at a key that cannot be served, so a marker is rejected only if it could lead elsewhere.
 	if slices.Contains(strings.FieldsFunc(q.After, func(r rune) bool { return r == '/' || r == '\\' }), "..") {
 		err = keyError("a folder named ..")
-	}
-	// SeaweedFS would take the prefix for the marker's folder, and skip the other keys that begin with it. Those
-	// keys are adjacent in every store, so the listing can use the parent folder, and end at the first other key.
-	if strings.HasPrefix(q.After, q.Prefix+"/") {
-		s.prefix = aws.String(folderOf(*s.prefix))
 	}
 	return s, err == nil, err
 }
@@ -81,72 +76,83 @@ func (c *collector) commonPrefixes() []string {
 	return slices.Compact(c.prefixes)
 }
 
-// List implements backend.Bucket. A page may be short, or even empty, without being the last. The pages are in
-// byte order unless they come from a bucket with versions in SeaweedFS.
-func (b *Bucket) List(ctx context.Context, q store.Query) (store.Page, error) {
-	page, err := b.listPage(ctx, q)
-	if _, ok, _ := b.scope(q); !ok || err != nil || !b.store.isSeaweedFS.Load() || q.After == "" && page.Next == "" {
-		return page, err
+// unreadable returns the error, if any, of a listing that has met a key that cannot be served.
+func (b *Bucket) unreadable(key string) error {
+	if !b.strict || key == "" {
+		return nil
 	}
-	if can, err := b.canWalk(ctx); !can {
-		return page, err
-	}
-	return b.walk(ctx, q)
+	return fmt.Errorf("%w: Runnel cannot read the object %.200q; rename it in the object store", store.ErrInvalidKey, key)
 }
 
-// listPage returns the store's next page, sorted. The pages come in the store's order.
+// List implements backend.Bucket. A page may be short, but only the last is empty: clients take an empty page
+// for a folder that does not exist.
+func (b *Bucket) List(ctx context.Context, q store.Query) (store.Page, error) {
+	if err := checkPath(q.Prefix); err != nil && b.strict {
+		return store.Page{}, err
+	}
+	for {
+		s, ok, err := b.scope(q)
+		if !ok {
+			return store.Page{}, err
+		}
+		page, err := trusted(b.store, func() (store.Page, error) { return b.listPage(ctx, q, s) }, func() (store.Page, error) { return b.walk(ctx, q) })
+		if err != nil || page.Next == "" || len(page.Objects)+len(page.Prefixes) > 0 {
+			return page, err
+		}
+		q.After = page.Next
+	}
+}
+
+// listPage returns the store's next page.
 //
 // It uses the first version of the call, whose marker is a key. The second version's tokens would hide from
 // the node where a client makes a listing continue.
-func (b *Bucket) listPage(ctx context.Context, q store.Query) (page store.Page, err error) {
-	if err := checkPath(q.Prefix); err != nil && b.strict {
-		return page, err
-	}
-	s, ok, err := b.scope(q)
-	if !ok {
-		return page, err
-	}
+func (b *Bucket) listPage(ctx context.Context, q store.Query, s scope) (page store.Page, err error) {
 	in := &s3.ListObjectsInput{Bucket: &b.at.Bucket, Prefix: s.prefix, Marker: s.marker, Delimiter: s.delimiter, MaxKeys: s.limit}
-	out, err := b.client.ListObjects(ctx, in)
+	out, err := b.listInOrder(ctx, in)
 	if err == nil && *s.limit == 1 && len(out.Contents) == 1 && aws.ToString(out.Contents[0].Key) == b.at.Prefix+q.After {
 		*s.limit++ // the only entry is dropped below, so the listing would not advance
-		out, err = b.client.ListObjects(ctx, in)
+		out, err = b.listInOrder(ctx, in)
 	}
 	if err != nil {
 		return page, b.translate(err)
 	}
 	c := collector{Query: q, bucket: b}
-	var listed []string
+	var last string
 	for _, o := range out.Contents {
-		listed = append(listed, aws.ToString(o.Key))
-		if key, ok := c.accept(o.Key); ok && key != q.After {
+		last = max(last, aws.ToString(o.Key))
+		if key, ok := c.accept(o.Key); ok && key > q.After {
 			page.Objects = append(page.Objects, listedInfo(key, o.ETag, o.Size, o.LastModified, string(o.StorageClass)))
 		}
 	}
 	for _, p := range out.CommonPrefixes {
-		listed = append(listed, aws.ToString(p.Prefix))
+		last = max(last, aws.ToString(p.Prefix))
 		c.accept(p.Prefix)
 	}
 	slices.SortFunc(page.Objects, func(a, b store.Info) int { return strings.Compare(a.Key, b.Key) })
-	if b.strict && c.skipped != "" {
-		return page, fmt.Errorf("%w: Runnel cannot read the object %.200q; rename it in the object store", store.ErrInvalidKey, c.skipped)
+	if err := b.unreadable(c.skipped); err != nil {
+		return page, err
 	}
-	page.Prefixes = c.commonPrefixes()
-	b.store.isSeaweedFS.Store(strings.HasPrefix(responseOf(out.ResultMetadata).Header.Get("Server"), "SeaweedFS"))
-	if s.delimiter != nil && b.store.isSeaweedFS.Load() {
-		if page.Prefixes, err = b.withoutEmptyFolders(ctx, page.Prefixes); err != nil {
-			return page, err
-		}
+	if page.Prefixes = c.commonPrefixes(); s.delimiter != nil && b.store.seaweedFS.Load() {
+		page.Prefixes, err = b.withoutEmptyFolders(ctx, page.Prefixes)
 	}
-	// SeaweedFS does not look inside a folder whose marker has filled the page.
-	endsInMarker := len(listed) == int(*s.limit) && len(out.Contents) > 0 && strings.HasSuffix(listed[len(out.Contents)-1], "/")
-	if aws.ToBool(out.IsTruncated) || endsInMarker {
-		page.Next, err = b.nextMarker(s, listed, aws.ToString(out.NextMarker))
-	}
-	if !strings.HasPrefix(page.Next, q.Prefix) {
-		page.Next = ""
+	if err == nil && aws.ToBool(out.IsTruncated) {
+		page.Next, err = b.nextMarker(s, last, aws.ToString(out.NextMarker))
 	}
 	return page, err
+}
+
+// listInOrder is ListObjects. SeaweedFS sorts a key that has versions as if it ended in ".versions", so it would
+// skip k after k.txt. Its listing of versions is in order.
+func (b *Bucket) listInOrder(ctx context.Context, in *s3.ListObjectsInput) (*s3.ListObjectsOutput, error) {
+	out, err := b.client.ListObjects(ctx, in)
+	if err != nil || !b.store.seaweedFS.Load() || in.Marker == nil && !aws.ToBool(out.IsTruncated) {
+		return out, err
+	}
+	if versioned, err := b.everVersioned(ctx); !versioned {
+		return out, err
+	}
+	return b.listLatest(ctx, in)
 }
 
 // withoutEmptyFolders drops the folders that SeaweedFS lists for minutes after their last object was deleted.
@@ -162,27 +168,33 @@ func (b *Bucket) withoutEmptyFolders(ctx context.Context, folders []string) ([]s
 	return slices.DeleteFunc(folders, func(folder string) bool { return folder == "" }), err
 }
 
-// nextMarker returns where a truncated listing continues: at the entry that the store has listed last. The
-// store's own marker only helps to find that entry, because SeaweedFS puts it in the wrong folder if the prefix
-// does not end in a slash. MinIO's marker is kept: it has a suffix in brackets, without which MinIO can skip keys.
-func (b *Bucket) nextMarker(s scope, listed []string, marker string) (string, error) {
-	switch {
-	case len(listed) == 0, slices.ContainsFunc(listed, func(entry string) bool { return strings.HasPrefix(marker, entry+"[") }):
-	case s.delimiter == nil:
-		marker = listed[len(listed)-1]
-	default:
-		folder := folderOf(*s.prefix)
-		i := slices.IndexFunc(listed, func(entry string) bool {
-			return entry != folder && strings.HasSuffix("/"+marker, "/"+strings.TrimPrefix(entry, folder))
-		})
-		if marker = slices.Max(listed); i >= 0 {
-			marker = listed[i]
-		}
+// nextMarker returns where a truncated listing continues: at the last entry, or at the store's marker if the page
+// is empty. MinIO's marker is always kept: it has a suffix in brackets, without which MinIO can skip keys.
+func (b *Bucket) nextMarker(s scope, last, marker string) (string, error) {
+	if last != "" && !strings.HasPrefix(marker, last+"[") {
+		marker = last
 	}
 	if !strings.HasPrefix(marker, *s.prefix) || marker == b.at.Prefix || marker == aws.ToString(s.marker) {
 		return "", b.store.unavailable(errNoProgress, errNoProgress.Error())
 	}
 	return strings.TrimPrefix(marker, b.at.Prefix), nil
+}
+
+// hasObjects reports whether a folder has objects, including those whose keys cannot be served.
+func (b *Bucket) hasObjects(ctx context.Context, folder string) (bool, error) {
+	return trusted(b.store, func() (bool, error) { return b.listsAny(ctx, folder) }, func() (bool, error) {
+		f, err := b.folders(ctx)
+		if err != nil {
+			return false, err
+		}
+		return f.hasObjects(ctx, folder)
+	})
+}
+
+// listsAny reports whether the store lists a key with that prefix.
+func (b *Bucket) listsAny(ctx context.Context, prefix string) (bool, error) {
+	out, err := b.client.ListObjects(ctx, &s3.ListObjectsInput{Bucket: &b.at.Bucket, Prefix: aws.String(b.at.Prefix + prefix), MaxKeys: aws.Int32(1)})
+	return err == nil && (len(out.Contents) > 0 || aws.ToBool(out.IsTruncated)), b.translate(err)
 }
 
 // each yields the objects below a prefix. An error ends the sequence.
@@ -194,7 +206,7 @@ func (b *Bucket) each(ctx context.Context, prefix string) iter.Seq2[store.Info, 
 func (b *Bucket) entries(ctx context.Context, q store.Query) iter.Seq2[store.Info, error] {
 	return func(yield func(store.Info, error) bool) {
 		for q.Limit = maxPage; ; {
-			page, err := b.listPage(ctx, q)
+			page, err := b.List(ctx, q)
 			if err != nil {
 				yield(store.Info{}, err)
 				return

@@ -237,9 +237,11 @@ func (b *Bucket) complete(ctx context.Context, key, id string, c store.Completio
 	for _, p := range c.Parts {
 		in.MultipartUpload.Parts = append(in.MultipartUpload.Parts, types.CompletedPart{PartNumber: aws.Int32(int32(p.Number)), ETag: aws.String(`"` + p.ETag + `"`)})
 	}
-	if err := b.checkFolders(ctx, key); err != nil {
+	done, err := b.beginWrite(ctx, key)
+	if err != nil {
 		return info, err
 	}
+	defer done()
 	if n := len(c.Parts); n > 0 && c.Parts[n-1].Number != n {
 		if err := b.store.existingPrivate().putBytes(ctx, gapsFolder+id, nil); err != nil {
 			return info, err

@@ -168,7 +168,7 @@ func (s *Store) Survey(ctx context.Context) (all []Finding, _ error) {
 	kms := encryption("aws:kms", "")
 	features := []*feature{
 		conditionalPut, conditionalComplete, conditionalDelete, encryption("AES256", ""), kms,
-		{"listings in byte order", `in a bucket with versioning, a listing of several pages can skip versions, and misleads "aws s3 sync --delete"`, tryOrder},
+		{"listings in byte order", `a listing of several pages can skip keys, and misleads "aws s3 sync --delete"`, tryOrder},
 	}
 	if s.RealBuckets() {
 		features = append(features, &feature{"versioning", "enabling it needs --accept-unkept bucket-versioning", tryVersioning})
@@ -184,6 +184,9 @@ func (s *Store) Survey(ctx context.Context) (all []Finding, _ error) {
 			all = append(all, Finding{f.name, f.without})
 		}
 	}
+	if s.oldSeaweedFS.Load() {
+		all = append(all, Finding{"the corrections of SeaweedFS 4.53", oldSeaweedFSRisk})
+	}
 	return all, nil
 }
 
@@ -194,11 +197,7 @@ func tryOrder(ctx context.Context, b *Bucket, key *string) (bool, error) {
 	if err := cmp.Or(b.putBytes(ctx, base+"a/b", nil), b.putBytes(ctx, base+"a.b", nil)); err != nil {
 		return false, err
 	}
-	list := b.listPage
-	if !b.IsReal() { // no served bucket can get versioning, so List may correct the order in all of them
-		list = b.List
-	}
-	page, err := list(ctx, store.Query{Prefix: base, Limit: 1})
+	page, err := b.List(ctx, store.Query{Prefix: base, Limit: 1})
 	return len(page.Objects) == 1 && page.Objects[0].Key == base+"a.b", err
 }
 

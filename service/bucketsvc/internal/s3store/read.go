@@ -69,6 +69,12 @@ func (b *Bucket) head(ctx context.Context, key, version string) (backend.Info, e
 	if strings.HasSuffix(key, "/") && strings.HasSuffix(info.ETag, "-0") { // a folder of SeaweedFS that has no marker
 		return backend.Info{}, store.ErrNoKey
 	}
+	if info.Size == 0 && version == "" && b.store.oldSeaweedFS.Load() { // with versioning, it describes any folder as an empty object
+		page, err := b.List(ctx, store.Query{Prefix: key, Delimiter: "/", Limit: 1})
+		if err != nil || len(page.Objects) == 0 || page.Objects[0].Key != key {
+			return backend.Info{}, cmp.Or(err, store.ErrNoKey)
+		}
+	}
 	return info, nil
 }
 
@@ -138,17 +144,21 @@ func (c *content) get(in *s3.GetObjectInput) (info backend.Info, parts int, err 
 func (c *content) openPart(o *backend.Object, number int) (err error) {
 	o.Info, o.PartCount, err = c.get(&s3.GetObjectInput{PartNumber: aws.Int32(int32(number))})
 	o.Part = c.span
-	if beyond := number > max(o.PartCount, 1); beyond && (err == nil || err == errRange) || errors.Is(err, store.ErrInvalidPart) {
+	beyond := number > max(o.PartCount, 1) && (err == nil || err == errRange) || errors.Is(err, store.ErrInvalidPart) || errors.Is(err, backend.ErrNoPart)
+	if beyond {
+		o.Info, err = c.bucket.head(c.ctx, c.ref.Key, c.ref.Version)
+	}
+	if err == nil && uploadID.MatchString(o.UploadID) {
+		s := c.bucket.store
+		if _, err = s.existingPrivate().head(c.ctx, gapsFolder+o.UploadID, ""); err == nil { // SeaweedFS would return another range, or none
+			return s.unsupported("reading a part of an object whose part numbers had gaps; use a Range")
+		}
+		err = ifPresent(err)
+	}
+	if err == nil && beyond {
 		return backend.ErrNoPart
 	}
-	if err != nil || !uploadID.MatchString(o.UploadID) {
-		return err
-	}
-	s := c.bucket.store
-	if _, err = s.existingPrivate().head(c.ctx, gapsFolder+o.UploadID, ""); err == nil { // SeaweedFS would return another range
-		return s.unsupported("reading a part of an object whose part numbers had gaps; use a Range")
-	}
-	return ifPresent(err)
+	return err
 }
 
 // Reader implements backend.Content.
@@ -175,6 +185,9 @@ func (c *content) Close() error {
 	return body.Close()
 }
 
+// downloadStep is the most bytes that a download holds at a time.
+const downloadStep = 256 << 10
+
 // download names the store in the errors of a response's body.
 type download struct{ *content }
 
@@ -188,5 +201,5 @@ func (d download) Read(p []byte) (int, error) {
 
 // WriteTo copies in larger steps than io.Copy, which saves system calls and resets of timers.
 func (d download) WriteTo(w io.Writer) (int64, error) {
-	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{d}, make([]byte, min(d.span.Length, smallBody)))
+	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{d}, make([]byte, min(d.span.Length, downloadStep)))
 }

@@ -18,6 +18,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -47,6 +48,9 @@ type Config struct {
 	TierTo  string         // the location of tiered records, or ""
 	Roots   *x509.CertPool // nil means the system's
 	Cluster func() string  // returns the cluster's ID in hex
+	Logger  *slog.Logger
+	// ClashingAtPeers, if set, returns what Clashing returns on the other nodes.
+	ClashingAtPeers func(context.Context, Write) []string
 }
 
 // Store is an object store. It is safe for concurrent use.
@@ -56,8 +60,10 @@ type Store struct {
 	// The S3 API has connections of its own, so that its clients cannot hold up delivery and queries.
 	client, background *s3.Client
 
+	writes        writes
 	privateExists atomic.Bool
-	isSeaweedFS   atomic.Bool // by the latest listing
+	seaweedFS     atomic.Bool // by the latest response
+	oldSeaweedFS  atomic.Bool // see oldseaweedfs.go
 	probes        recent.Map[string, verdict]
 	confirmed     recent.Map[string, bool]
 	probing       singleflight.Group
@@ -161,12 +167,6 @@ func (b *Bucket) exists(ctx context.Context) (bool, error) {
 		return true, nil // Amazon's names are global, and this one is another customer's
 	}
 	return err == nil, b.translate(err)
-}
-
-// hasObjects reports whether a folder has objects, including those whose keys cannot be served.
-func (b *Bucket) hasObjects(ctx context.Context, folder string) (bool, error) {
-	out, err := b.client.ListObjects(ctx, &s3.ListObjectsInput{Bucket: &b.at.Bucket, Prefix: aws.String(b.at.Prefix + folder), MaxKeys: aws.Int32(1)})
-	return err == nil && (len(out.Contents) > 0 || aws.ToBool(out.IsTruncated)), b.translate(err)
 }
 
 // Remove removes an empty bucket and its unfinished uploads. It checks that the bucket is empty, because

@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
@@ -49,24 +50,24 @@ func (b *Bucket) Versions(ctx context.Context, q store.Query, afterVersion strin
 	if !ok {
 		return page, err
 	}
+	return trusted(b.store, func() (VersionPage, error) { return b.versionPage(ctx, q, s, afterVersion) },
+		func() (VersionPage, error) { return b.walkVersions(ctx, q, afterVersion) })
+}
+
+// versionPage returns the store's next page.
+func (b *Bucket) versionPage(ctx context.Context, q store.Query, s scope, afterVersion string) (page VersionPage, err error) {
 	in := &s3.ListObjectVersionsInput{Bucket: &b.at.Bucket, Prefix: s.prefix, Delimiter: s.delimiter, MaxKeys: s.limit}
-	if q.After != "" && strings.HasPrefix(q.After, q.Prefix) { // the key q.Prefix may have further versions
-		in.KeyMarker, in.VersionIdMarker = &q.After, optional(afterVersion)
+	if s.marker != nil {
+		in.KeyMarker, in.VersionIdMarker = s.marker, optional(afterVersion)
 	}
 	out, err := b.client.ListObjectVersions(ctx, in)
 	if err != nil {
 		return page, b.translate(err)
 	}
 	c := collector{Query: q, bucket: b}
-	for _, v := range out.Versions {
-		if key, ok := c.accept(v.Key); ok {
-			info := listedInfo(key, v.ETag, v.Size, v.LastModified, string(v.StorageClass))
-			page.Versions = append(page.Versions, Version{info, aws.ToString(v.VersionId), aws.ToBool(v.IsLatest), false})
-		}
-	}
-	for _, m := range out.DeleteMarkers {
-		if key, ok := c.accept(m.Key); ok {
-			page.Versions = append(page.Versions, Version{listedInfo(key, nil, nil, m.LastModified, ""), aws.ToString(m.VersionId), aws.ToBool(m.IsLatest), true})
+	for _, v := range listedVersions(out) {
+		if _, ok := c.accept(&v.Key); ok {
+			page.Versions = append(page.Versions, v)
 		}
 	}
 	for _, p := range out.CommonPrefixes {
@@ -78,16 +79,25 @@ func (b *Bucket) Versions(ctx context.Context, q store.Query, afterVersion strin
 		if page.Next.Key == "" || page.Next == (backend.Ref{Key: q.After, Version: afterVersion}) {
 			return page, b.store.unavailable(errNoProgress, errNoProgress.Error())
 		}
-		if !strings.HasPrefix(page.Next.Key, q.Prefix) {
-			page.Next = backend.Ref{}
-		}
 	}
 	return page, nil
 }
 
+func listedVersions(out *s3.ListObjectVersionsOutput) (all []Version) {
+	for _, v := range out.Versions {
+		info := listedInfo(aws.ToString(v.Key), v.ETag, v.Size, v.LastModified, string(v.StorageClass))
+		all = append(all, Version{info, aws.ToString(v.VersionId), aws.ToBool(v.IsLatest), false})
+	}
+	for _, m := range out.DeleteMarkers {
+		all = append(all, Version{listedInfo(aws.ToString(m.Key), nil, nil, m.LastModified, ""), aws.ToString(m.VersionId), aws.ToBool(m.IsLatest), true})
+	}
+	return all
+}
+
 func newestFirst(a, b Version) int {
-	rank := map[bool]int{true: -1}
-	return cmp.Or(strings.Compare(a.Key, b.Key), rank[a.Latest]-rank[b.Latest], b.Modified.Compare(a.Modified))
+	first := map[bool]int{true: -1}
+	// The last term is for SeaweedFS, whose times have whole seconds, and which can mark the version "null" as the latest too.
+	return cmp.Or(strings.Compare(a.Key, b.Key), first[a.Latest]-first[b.Latest], b.Modified.Compare(a.Modified), first[b.ID == "null"]-first[a.ID == "null"])
 }
 
 func (b *Bucket) hasVersions(ctx context.Context) (bool, error) {
@@ -96,4 +106,29 @@ func (b *Bucket) hasVersions(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	return err == nil && len(out.Versions)+len(out.DeleteMarkers) > 0, err
+}
+
+// everVersioned reports whether the real bucket has or has had versioning, even if b is a folder in it.
+func (b *Bucket) everVersioned(ctx context.Context) (bool, error) {
+	out, err := b.client.GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: &b.at.Bucket})
+	return err == nil && out.Status != "", b.translate(err)
+}
+
+// listLatest answers a listing of objects with a listing of versions.
+func (b *Bucket) listLatest(ctx context.Context, in *s3.ListObjectsInput) (*s3.ListObjectsOutput, error) {
+	all, err := b.client.ListObjectVersions(ctx, &s3.ListObjectVersionsInput{
+		Bucket: in.Bucket, Prefix: in.Prefix, Delimiter: in.Delimiter, KeyMarker: in.Marker, MaxKeys: in.MaxKeys,
+	})
+	if err != nil {
+		return nil, err
+	}
+	out := &s3.ListObjectsOutput{CommonPrefixes: all.CommonPrefixes, IsTruncated: all.IsTruncated, NextMarker: all.NextKeyMarker}
+	for _, v := range all.Versions {
+		if aws.ToBool(v.IsLatest) {
+			out.Contents = append(out.Contents, types.Object{
+				Key: v.Key, ETag: v.ETag, Size: v.Size, LastModified: v.LastModified, StorageClass: types.ObjectStorageClass(v.StorageClass),
+			})
+		}
+	}
+	return out, nil
 }

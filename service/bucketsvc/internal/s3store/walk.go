@@ -7,32 +7,18 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/runnel-io/runnel/service/bucketsvc/internal/backend"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
-
-// SeaweedFS sorts a folder by its name, without the slash. It therefore lists a/b before a.txt and a-old/b,
-// although a slash is greater than a dot or a hyphen. Clients rely on byte order: "aws s3 sync --delete" deletes
-// an object that comes too late. Sorting corrects a listing of one page. For longer ones the node walks the
-// folders itself, and holds each subfolder back until the store has listed the names that precede it.
 
 // errPageFull ends a walk.
 var errPageFull = errors.New("the page is full")
 
-// canWalk reports whether the real bucket has never had versioning. SeaweedFS sorts a key with versions as if it
-// ended in ".versions", so a walk could miss it.
-func (b *Bucket) canWalk(ctx context.Context) (bool, error) {
-	out, err := b.client.GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: &b.at.Bucket})
-	if isUnavailable(err) {
-		return false, b.translate(err)
-	}
-	return err == nil && out.Status == "", nil
-}
-
-// walker builds one page in byte order.
+// walker builds one page in byte order. It holds each subfolder back until the store has listed the names that precede it.
 type walker struct {
 	collector
+	folders folders
 	objects []store.Info
 	count   int
 	last    string
@@ -40,6 +26,9 @@ type walker struct {
 
 func (b *Bucket) walk(ctx context.Context, q store.Query) (page store.Page, err error) {
 	w := &walker{collector: collector{Query: q, bucket: b}}
+	if w.folders, err = b.folders(ctx); err != nil {
+		return page, err
+	}
 	if err = w.visit(ctx, q.Prefix); err == errPageFull {
 		page.Next, err = w.last, nil
 	}
@@ -62,7 +51,7 @@ func (w *walker) visit(ctx context.Context, prefix string) error {
 		}
 	}
 	for {
-		entries, next, err := w.bucket.children(ctx, prefix, marker, w.Limit)
+		entries, next, err := w.folders.children(ctx, prefix, marker, w.Limit)
 		if err != nil {
 			return err
 		}
@@ -81,15 +70,20 @@ func (w *walker) visit(ctx context.Context, prefix string) error {
 
 // add adds an entry of a folder to the page.
 func (w *walker) add(ctx context.Context, e store.Info, folder string) error {
-	isFolder := strings.HasSuffix(e.Key, "/") && e.Key != folder
-	if _, err := w.bucket.key(e.Key); err != nil || e.Key <= w.After && (!isFolder || !strings.HasPrefix(w.After, e.Key)) {
-		return nil //nolint:nilerr // a key that cannot be served is not listed
+	isFolder := isSubfolder(e.Key, folder)
+	if e.Key == "" || e.Key <= w.After && (!isFolder || !strings.HasPrefix(w.After, e.Key)) {
+		return nil
+	}
+	if _, err := w.bucket.key(e.Key); err != nil {
+		return w.bucket.unreadable(e.Key)
 	}
 	switch {
 	case isFolder && w.Delimiter != "/":
 		return w.visit(ctx, e.Key)
-	case isFolder:
-		if used, err := w.bucket.hasObjects(ctx, e.Key); !used || e.Key <= w.After {
+	case isFolder && e.Key <= w.After:
+		return nil
+	case isFolder: // see withoutEmptyFolders
+		if used, err := w.folders.hasObjects(ctx, e.Key); !used {
 			return err
 		}
 	}
@@ -103,33 +97,38 @@ func (w *walker) add(ctx context.Context, e store.Info, folder string) error {
 	return nil
 }
 
-// children returns the store's next page of the objects and subfolders that begin with prefix. If there are more,
-// next is the last one's name without a slash, and all later entries are greater than that.
-func (b *Bucket) children(ctx context.Context, prefix, marker string, wanted int) (entries []store.Info, next string, err error) {
-	in := &s3.ListObjectsInput{Bucket: &b.at.Bucket, Prefix: aws.String(b.at.Prefix + prefix), Delimiter: aws.String("/"), MaxKeys: aws.Int32(int32(min(wanted+2, maxPage)))}
-	if marker != "" {
-		in.Marker = aws.String(b.at.Prefix + marker)
-	}
-	out, err := b.client.ListObjects(ctx, in)
-	if err != nil {
-		return nil, "", b.translate(err)
-	}
-	add := func(e store.Info) {
-		if key, inside := strings.CutPrefix(e.Key, b.at.Prefix); inside && strings.HasPrefix(key, prefix) {
-			e.Key, next = key, max(next, strings.TrimSuffix(key, "/"))
-			entries = append(entries, e)
+// walkVersions builds one page of versions.
+func (b *Bucket) walkVersions(ctx context.Context, q store.Query, afterVersion string) (page VersionPage, err error) {
+	c := collector{Query: q, bucket: b}
+	var count int
+	var last backend.Ref
+	var visit func(prefix string) error
+	visit = func(prefix string) error {
+		versions, err := b.folderVersions(ctx, prefix)
+		// If the marker's version has been deleted, the page repeats the key's other versions instead of skipping any.
+		resume := slices.IndexFunc(versions, func(v Version) bool { return v.Key == q.After && v.ID != "" && v.ID == afterVersion })
+		for i := resume + 1; i < len(versions) && err == nil; i++ {
+			v := versions[i]
+			switch {
+			case isSubfolder(v.Key, prefix) && q.Delimiter != "/":
+				if checkPath(v.Key) == nil && (v.Key > q.After || strings.HasPrefix(q.After, v.Key)) {
+					err = visit(v.Key)
+				}
+			case v.Key < q.After, v.Key == q.After && afterVersion == "":
+			case count == q.Limit:
+				err = errPageFull
+			default:
+				count, last = count+1, backend.Ref{Key: v.Key, Version: v.ID}
+				if _, ok := c.accept(aws.String(b.at.Prefix + v.Key)); ok {
+					page.Versions = append(page.Versions, v)
+				}
+			}
 		}
+		return err
 	}
-	for _, o := range out.Contents {
-		add(listedInfo(aws.ToString(o.Key), o.ETag, o.Size, o.LastModified, string(o.StorageClass)))
+	if err = visit(q.Prefix); err == errPageFull {
+		page.Next, err = last, nil
 	}
-	for _, p := range out.CommonPrefixes {
-		add(store.Info{Key: aws.ToString(p.Prefix)})
-	}
-	if !aws.ToBool(out.IsTruncated) {
-		return entries, "", nil
-	} else if next <= marker {
-		return nil, "", b.store.unavailable(errNoProgress, errNoProgress.Error())
-	}
-	return entries, next, nil
+	page.Prefixes = c.commonPrefixes()
+	return page, err
 }

@@ -146,9 +146,11 @@ func (b *Bucket) Put(ctx context.Context, key string, body store.Body, a store.A
 	if strings.HasSuffix(key, "/") && body.Size > 0 { // some stores would drop the content
 		return info, fmt.Errorf("%w: a key that ends with a slash is a folder and cannot have content", store.ErrInvalidKey)
 	}
-	if err := b.checkFolders(ctx, key); err != nil {
+	done, err := b.beginWrite(ctx, key)
+	if err != nil {
 		return info, err
 	}
+	defer done()
 	if in.IfMatch, in.IfNoneMatch, err = b.conditions(ctx, conditionalPut, key, c); err != nil {
 		return info, err
 	}
@@ -173,6 +175,16 @@ func (b *Bucket) Put(ctx context.Context, key string, body store.Body, a store.A
 	info.Key, info.Size, info.ETag, info.Version = key, body.Size, unquote(out.ETag), b.version(out.VersionId)
 	info.Modified = storeTime(out.ResultMetadata)
 	return info, nil
+}
+
+// translateWrite is translate for a request that writes key. Unlike SeaweedFS, S3 reports a missing object as such.
+func (b *Bucket) translateWrite(ctx context.Context, key string, ifMatch *string, err error) error {
+	if codeOf(err) == "PreconditionFailed" && ifMatch != nil {
+		if _, err := b.head(ctx, key, ""); errors.Is(err, store.ErrNoKey) {
+			return err
+		}
+	}
+	return b.translate(err)
 }
 
 // forEach calls f for 0 to n-1, several at a time. The first error cancels the other calls, and is returned.
