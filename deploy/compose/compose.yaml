@@ -117,7 +117,7 @@ services:
   # One server, because all containers share a disk. For three machines, see docs/operations/seaweedfs.md.
   seaweedfs:
     profiles: [seaweedfs]
-    image: chrislusf/seaweedfs:4.18
+    image: chrislusf/seaweedfs:4.53
     restart: unless-stopped
     stop_grace_period: 30s
     security_opt: ["no-new-privileges:true"]
