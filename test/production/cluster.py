@@ -74,8 +74,8 @@ def install_package(host: Host) -> None:
     host.run("dpkg", "--force-confold", "--install", host.copy(PACKAGE))
 
 
-def install_bundle(host: Host) -> None:
-    host.run("runnel", "cluster", "install", host.copy(FOLDER / "bundles" / f"{host.address}.tar"))
+def install_bundle(host: Host, *flags: str) -> None:
+    host.run("runnel", "cluster", "install", *flags, host.copy(FOLDER / "bundles" / f"{host.address}.tar"))
 
 
 def set_up_node(host: Host) -> None:
@@ -87,6 +87,12 @@ def set_up_node(host: Host) -> None:
     install_bundle(host)
     host.run(*OFFLINE_PIP, "runnel", "install", "duckdb")
     host.run(*OFFLINE_PIP, "runnel", "function", "install-sdk")
+
+
+def install_node_js(host: Host) -> None:
+    host.run("install", host.copy(pathlib.Path(shutil.which("node"))), "/usr/bin/node")
+    cache = host.copy(DOWNLOADS / "npm-cache")
+    host.run(*OFFLINE_PIP, "npm_config_offline=true", f"npm_config_cache={cache}", "runnel", "function", "install-sdk")
 
 
 def install_spark(host: Host) -> None:

@@ -5,7 +5,7 @@ from hosts import NODES, STATE
 
 import cluster
 
-# The SDK suites expect to list only their own resources. The last stage destroys hosts.
+# The SDK suites expect to list only their own resources. The last stage destroys hosts, and then the cluster.
 STAGES = ("test_store", "test_sdks", "test_scenarios", "test_operations", "test_host_loss")
 
 

@@ -23,7 +23,14 @@ for package in etcd-server etcd-client haproxy; do
 	compgen -G "$to/debs/$package/*.deb" >/dev/null ||
 		apt-get install -qqy --download-only --reinstall --no-install-recommends -o "Dir::Cache::archives=$to/debs/$package" "$package"
 done
-[ -x "$to/seaweedfs/bin/weed" ] || micromamba create -y -q -p "$to/seaweedfs" -c conda-forge seaweedfs=4.18
+
+# The release on conda-forge is too old for the recipe. This commit calls itself 4.53.
+seaweedfs=github.com/seaweedfs/seaweedfs@v0.0.0-20261109003541-7506e5f91cd6
+if [ "$(cat "$to/seaweedfs/module" 2>/dev/null)" != $seaweedfs ]; then
+	GOFLAGS='' go -C / mod download $seaweedfs
+	GOFLAGS=-trimpath CGO_ENABLED=0 go -C "$(go env GOMODCACHE)/$seaweedfs" build -o "$to/seaweedfs/bin/weed" ./weed
+	echo $seaweedfs >"$to/seaweedfs/module"
+fi
 
 test/clients/install.sh python go js java
 test/deploy/install.sh
@@ -37,4 +44,10 @@ if ! cmp -s "$pins" "$to/mirror/requirements.txt"; then
 	"$to/pip/bin/pip" wheel -q --disable-pip-version-check --wheel-dir "$to/mirror/wheels" -r "$pins"
 	ln -s "$HOME/.m2/repository" "$to/mirror/maven"
 	cp "$pins" "$to/mirror"
+fi
+
+# The hosts install the JavaScript SDKs from this cache of npm.
+if [ ! -d "$to/sdk" ]; then
+	XDG_DATA_HOME=$to/sdk.partial npm_config_cache=$to/npm-cache go run ./cmd/runnel function install-sdk
+	mv "$to/sdk.partial" "$to/sdk"
 fi

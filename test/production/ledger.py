@@ -13,6 +13,7 @@ from hosts import eventually
 import cluster
 
 ROLE = "arn:aws:iam::000000000000:role/any"
+CONTESTED = [f"contested/{n}" for n in range(6)]  # several, so that each host of the store is responsible for some
 
 
 def content(number: int) -> bytes:
@@ -41,20 +42,27 @@ class Ledger:
     """A stream, a bucket, and a delivery stream from the one to the other. All have the same name."""
 
     def __init__(self, env: dict[str, str]):
-        self.env, self.name = env, f"ledger-{uuid.uuid4().hex[:8]}"
+        self.name = f"ledger-{uuid.uuid4().hex[:8]}"
         self.records: list[bytes] = []
         self.objects: list[int] = []
+        self.replaced: list[str] = []  # the ETags that conditional writes have replaced
         self.numbers = itertools.count()
-        # A write is tried once, so that an unknown outcome never counts as acknowledged and never stores a record twice.
-        self.kinesis, self.s3 = (
-            cluster.client(env, service, retries={"total_max_attempts": 1}, read_timeout=20) for service in ("kinesis", "s3"))
+        self.connect(env)
         self.s3.create_bucket(Bucket=self.name)
+        for key in CONTESTED:
+            self.s3.put_object(Bucket=self.name, Key=key, Body=key)
         cluster.client(env, "firehose").create_delivery_stream(
             DeliveryStreamName=self.name, DeliveryStreamType="KinesisStreamAsSource",
             KinesisStreamSourceConfiguration={"KinesisStreamARN": create_stream(self.kinesis, self.name, 6), "RoleARN": ROLE},
             ExtendedS3DestinationConfiguration={
                 "BucketARN": f"arn:aws:s3:::{self.name}", "Prefix": "delivered/", "RoleARN": ROLE,
                 "BufferingHints": {"SizeInMBs": 1, "IntervalInSeconds": 5}})
+
+    def connect(self, env: dict[str, str]) -> None:
+        self.env = env
+        # A write is tried once, so that an unknown outcome never counts as acknowledged and never stores a record twice.
+        self.kinesis, self.s3 = (
+            cluster.client(env, service, retries={"total_max_attempts": 1}, read_timeout=20) for service in ("kinesis", "s3"))
 
     def put_record(self, number: int) -> None:
         data = b"%d\n" % number
@@ -65,6 +73,20 @@ class Ledger:
         self.s3.put_object(Bucket=self.name, Key=f"put/{number}", Body=content(number))
         self.objects.append(number)
 
+    def replace_object(self, number: int) -> None:
+        """Lets several writers replace the same version of an object at once."""
+        at = {"Bucket": self.name, "Key": random.Random(number).choice(CONTESTED)}
+        etag = self.s3.head_object(**at)["ETag"]
+
+        def replace() -> None:
+            self.s3.put_object(**at, Body=uuid.uuid4().bytes, IfMatch=etag)
+            self.replaced.append(etag)
+
+        with ThreadPoolExecutor(3) as threads:
+            attempts = [threads.submit(replace) for _ in range(3)]
+        for attempt in attempts:
+            attempt.result()
+
     @contextlib.contextmanager
     def writing(self):
         stop = threading.Event()
@@ -74,8 +96,8 @@ class Ledger:
                 with contextlib.suppress(BotoCoreError, ClientError):
                     write(next(self.numbers))
 
-        with ThreadPoolExecutor(6) as threads:
-            writers = [threads.submit(repeat, *work) for work in [(self.put_record, 0.1), (self.put_object, 0.5)] * 3]
+        with ThreadPoolExecutor(9) as threads:
+            writers = [threads.submit(repeat, *work) for work in [(self.put_record, 0.1), (self.put_object, 0.5), (self.replace_object, 0.5)] * 3]
             try:
                 yield
             finally:
@@ -89,7 +111,8 @@ class Ledger:
 
     def check(self) -> None:
         """Checks the writes that were acknowledged before the call."""
-        records, objects = set(self.records), list(self.objects)
+        records, objects, replaced = set(self.records), list(self.objects), list(self.replaced)
+        assert replaced and len(replaced) == len(set(replaced)), "two conditional writes have replaced the same object"
         kinesis, s3 = (cluster.client(self.env, service, retries={"total_max_attempts": 8}, read_timeout=20) for service in ("kinesis", "s3"))
 
         def keys(prefix):
@@ -117,4 +140,4 @@ class Ledger:
         eventually(lambda: not undelivered(), timeout=240)
         lines = [line for lines in delivered.values() for line in lines]
         assert len(lines) == len(set(lines)), "records are delivered twice"
-        print(f"{len(records)} records and {len(objects)} objects are intact")
+        print(f"{len(records)} records and {len(objects)} objects are intact, and each of {len(replaced)} conditional writes won alone")

@@ -1,12 +1,13 @@
 """The examples and their tests, with the cluster in place of each example's own node."""
 
+import contextlib
 import sys
 import uuid
 
 import pytest
 from hosts import NODES, ROOT, STATE, run_suite
 
-from cluster import OTHER_ACCOUNT, install_spark, runnel
+from cluster import OTHER_ACCOUNT, application, client, install_spark, runnel
 
 DEPLOYER = ("--rights", "deploy")
 # No value of --rights allows queries in a warehouse.
@@ -37,6 +38,9 @@ def test_json_to_parquet():
 
 
 def test_nightly_lake():
+    glue = client(application("cleaner", *DEPLOYER), "glue")
+    with contextlib.suppress(glue.exceptions.EntityNotFoundException):
+        glue.delete_database(Name="shop")  # the boto3 suite leaves one with another table "orders"
     for node in NODES:
         install_spark(node)
     run_example(ROOT / "bin/real/spark-python/bin/python", "test/real/jobs/test_example.py", *ANALYST)

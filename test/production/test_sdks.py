@@ -6,7 +6,7 @@ import shutil
 import pytest
 from hosts import NODES, ROOT, STATE, run_suite
 
-from cluster import BALANCER, CA, FOLDER, OTHER_ACCOUNT, URLS, runnel
+from cluster import BALANCER, CA, FOLDER, OTHER_ACCOUNT, URLS, install_node_js, runnel
 
 
 def new_key(policy, *flags):
@@ -26,10 +26,14 @@ def test_sdk(suite):
     })
 
 
-def test_sam_deployment():
+@pytest.mark.parametrize("tool", ["sam", "cdk"])
+def test_deployment(tool):
+    if tool == "cdk":  # its custom resources are in JavaScript
+        for node in NODES:
+            install_node_js(node)
     tools, key = ROOT / "bin/deploy", STATE / "deployer.json"
     key.write_text(new_key(ROOT / "test/deploy/deployer-policy.json", "--for-account", OTHER_ACCOUNT))
     target = ["--http", BALANCER, "--tls-ca", str(CA), "--key", str(key), "--region", "eu-north-1"]
     run_suite(
-        "python", "-m", "pytest", "--tb=short", "-p", "no:cacheprovider", "test/deploy/test_tools.py::test_sam",
+        "python", "-m", "pytest", "--tb=short", "-p", "no:cacheprovider", f"test/deploy/test_tools.py::test_{tool}",
         path=[tools / "bin", tools / "python/bin"], env={"TOOLS": tools, "RUNNEL_DEPLOY_TARGETS": json.dumps([target])})

@@ -5,12 +5,13 @@ import http.client
 import re
 import socket
 import ssl
+import sys
 import uuid
 
 import pytest
 import store
 from botocore.exceptions import ClientError
-from hosts import NODES
+from hosts import DOWNLOADS, NODES, ROOT, run_suite
 
 import cluster
 
@@ -90,6 +91,13 @@ def test_an_object_that_asks_for_encryption_is_readable(app):
     s3.create_bucket(Bucket=at["Bucket"])
     s3.put_object(**at, Body=b"0123456789", ServerSideEncryption="AES256")
     assert s3.get_object(**at, Range="bytes=2-4")["Body"].read() == b"234"
+
+
+def test_the_s3_api_over_this_release():
+    """CI runs these tests against an older release."""
+    run_suite(ROOT / ".ci/isolated", sys.executable, "-m", "pytest", "--tb=short", "-p", "no:cacheprovider", "test/clients/test_served_buckets.py",
+              path=[DOWNLOADS / "seaweedfs/bin", ROOT / "bin/clients/programs/bin"],
+              env={"AWS_ACCESS_KEY_ID": "AKIAEXAMPLE", "AWS_SECRET_ACCESS_KEY": "any", "AWS_DEFAULT_REGION": "us-east-1"})
 
 
 def test_an_object_never_becomes_a_folder(app):
