@@ -74,7 +74,9 @@ buckets() { benchmark "" LargeObject ./service -benchtime 3x; }
 
 served_buckets() {
 	test/clients/install.sh python
-	RUNNEL=$PWD/bin/runnel AWS_ACCESS_KEY_ID=AKIAEXAMPLE AWS_SECRET_ACCESS_KEY=any AWS_DEFAULT_REGION=us-east-1 AWS_EC2_METADATA_DISABLED=true \
+	test/production/seaweedfs.sh
+	PATH=$PWD/bin/production/seaweedfs/bin:$PATH \
+		RUNNEL=$PWD/bin/runnel AWS_ACCESS_KEY_ID=AKIAEXAMPLE AWS_SECRET_ACCESS_KEY=any AWS_DEFAULT_REGION=us-east-1 AWS_EC2_METADATA_DISABLED=true \
 		.ci/isolated bin/clients/python/bin/python -m pytest -q -s -p no:cacheprovider test/clients/bench_served_buckets.py
 }
 

@@ -10,6 +10,8 @@ import (
 const (
 	// recordBytes is the most plaintext in a TLS record.
 	recordBytes = 16 << 10
+	// leastJoined is the smallest write that gets a buffer, which it holds for as long as the client does not read.
+	leastJoined = 4 * recordBytes
 	// joinedBytes is the most that is sent at once.
 	joinedBytes = 18 * recordBytes
 )
@@ -28,7 +30,7 @@ type recordJoiner struct {
 // writeThrough writes p to the tls.Conn above j. The last record is written separately and sends the others, so
 // that every wait for the network is inside a Write of the tls.Conn, which its Close can interrupt.
 func (j *recordJoiner) writeThrough(above *tls.Conn, p []byte) (n int, err error) {
-	if len(p) > recordBytes && above.ConnectionState().HandshakeComplete { // a handshake waits for responses
+	if len(p) >= leastJoined && above.ConnectionState().HandshakeComplete { // a handshake waits for responses
 		j.more.Store(true)
 		n, err = above.Write(p[:(len(p)-1)/recordBytes*recordBytes])
 		if j.more.Store(false); err != nil {

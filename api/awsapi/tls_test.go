@@ -181,7 +181,7 @@ func TestRecordsOfALargeWriteAreJoined(t *testing.T) {
 	server := tls.Server(joiner, &tls.Config{Certificates: []tls.Certificate{*certificate}})
 	client := tls.Client(far, &tls.Config{InsecureSkipVerify: true})
 	// The first write includes the handshake.
-	for _, size := range []int{1 << 20, 1, recordBytes, recordBytes + 1, 2 * recordBytes, 256 << 10, 256<<10 + 1, 3<<20 + 7} {
+	for _, size := range []int{1 << 20, 1, recordBytes, leastJoined, leastJoined + 1, 256 << 10, 256<<10 + 1, 3<<20 + 7} {
 		sent, received := make([]byte, size), make([]byte, size)
 		_, _ = rand.Read(sent)
 		read := make(chan error)
@@ -199,7 +199,7 @@ func TestRecordsOfALargeWriteAreJoined(t *testing.T) {
 		}
 	}
 	_ = far.Close()
-	if _, err := joiner.writeThrough(server, make([]byte, 3*recordBytes)); err == nil {
+	if _, err := joiner.writeThrough(server, make([]byte, leastJoined)); err == nil {
 		t.Error("a write to a closed connection succeeds")
 	}
 }

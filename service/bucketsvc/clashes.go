@@ -2,6 +2,7 @@ package bucketsvc
 
 import (
 	"context"
+	"slices"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
@@ -9,19 +10,17 @@ import (
 	"github.com/runnel-io/runnel/service/internal/fanout"
 )
 
-const callClashing broker.ServiceCall[s3store.Write, []string] = "buckets.clashing"
+const callClashing broker.ServiceCall[s3store.Write, bool] = "buckets.clashing"
 
-func (s *Service) handleClashing(_ context.Context, w s3store.Write) ([]string, error) {
-	return s.buckets.Remote.Clashing(w), nil
+func (s *Service) handleClashing(_ context.Context, w s3store.Write) (bool, error) {
+	return s.buckets.Remote.IsWritingClash(w), nil
 }
 
-// clashingAtPeers leaves out the nodes that do not respond, so that uploads continue while a node is down.
-func (s *Service) clashingAtPeers(ctx context.Context, w s3store.Write) (keys []string) {
+// peerIsWritingClash leaves out the nodes that do not respond, so that uploads continue while a node is down.
+func (s *Service) peerIsWritingClash(ctx context.Context, w s3store.Write) bool {
 	ctx, cancel := context.WithTimeout(ctx, cluster.QueryTimeout)
 	defer cancel()
 	b := s.env.Broker
-	for _, r := range fanout.Ask(ctx, fanout.Peers(b.Cluster()), func(node string) ([]string, error) { return callClashing.At(ctx, b, node, w) }) {
-		keys = append(keys, r.Value...)
-	}
-	return keys
+	results := fanout.Ask(ctx, fanout.Peers(b.Cluster()), func(node string) (bool, error) { return callClashing.At(ctx, b, node, w) })
+	return slices.ContainsFunc(results, func(r fanout.Result[bool]) bool { return r.Value })
 }

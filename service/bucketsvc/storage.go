@@ -21,7 +21,7 @@ func (s *Service) UseStore(ctx context.Context, cfg appconfig.Buckets, roots *x5
 	}
 	s.buckets.Remote, err = s3store.Open(ctx, s3store.Config{
 		URL: cfg.Store, TierTo: cfg.TierTo, Name: s.buckets.Delivery.BucketPlace().Remote, Roots: roots, Logger: s.env.Logger,
-		Cluster: func() string { return restorehold.Cluster(s.env) }, ClashingAtPeers: s.clashingAtPeers,
+		Cluster: func() string { return restorehold.Cluster(s.env) }, PeerIsWritingClash: s.peerIsWritingClash,
 	})
 	if err == nil {
 		callClashing.Handle(s.env.Broker, s.handleClashing)

@@ -16,7 +16,7 @@ from nodes import free_ports
 
 
 @contextlib.contextmanager
-def seaweedfs(bucket):
+def seaweedfs(bucket, *flags):
     """Runs it with one bucket, for the key of the environment, and gives a client."""
     key = {"accessKey": os.environ["AWS_ACCESS_KEY_ID"], "secretKey": os.environ["AWS_SECRET_ACCESS_KEY"]}
     ports = free_ports(*(f"{part}.{port}" for part in ("master", "volume", "filer", "s3") for port in ("port", "port.grpc")))
@@ -26,7 +26,7 @@ def seaweedfs(bucket):
         identities.write_text(json.dumps({"identities": [{"name": "test", "credentials": [key], "actions": ["Admin", "Read", "List", "Write"]}]}))
         server = subprocess.Popen(
             ["weed", "server", "-dir", directory, "-ip", "127.0.0.1", "-s3", "-s3.config", identities, "-s3.port.iceberg", "0",
-             "-master.volumeSizeLimitMB", "64", "-volume.max", "200", "-master.telemetry=false",
+             "-master.volumeSizeLimitMB", "64", "-volume.max", "200", "-master.telemetry=false", *flags,
              *(f"-{name}={port}" for name, port in ports.items())], cwd=directory, env={**os.environ, "TMPDIR": directory, "WEED_S3_SSE_KEY": "test"})
 
         def stores():

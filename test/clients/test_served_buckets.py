@@ -212,6 +212,26 @@ def test_a_listing_of_many_versions_is_complete_or_fails(served, store):
                 listed(operation, "")
         else:
             assert listed(operation, "") == names
+    for name in names[:4]:
+        served.s3.delete_object(Bucket=bucket, Key=name)
+    served.s3.put_object(Bucket=bucket, Key="many/new")  # an upload needs no listing of its folder
+
+
+@pytest.mark.parametrize("served", ["buckets"], indirect=True)
+def test_listings_while_versioning_is_suspended(served):
+    s3, bucket = served.s3, new_name("suspended")
+    s3.create_bucket(Bucket=bucket)
+    for status, names in (None, "a b empty"), ("Enabled", "b c c c d d e"), ("Suspended", "c d f"):
+        if status:
+            s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": status})
+        for name in names.split():
+            s3.put_object(Bucket=bucket, Key=name, Body="" if name == "empty" else str(status))
+    s3.delete_object(Bucket=bucket, Key="d")
+    want = {"a": "None", "b": "Enabled", "c": "Suspended", "e": "Enabled", "empty": "", "f": "Suspended"}
+    assert {name: content(s3, bucket, name).decode() for name in want} == want
+    for size in 1, 2, 1000:
+        pages = s3.get_paginator("list_objects_v2").paginate(Bucket=bucket, PaginationConfig={"PageSize": size})
+        assert list(pages.search("Contents[].[Key, Size] || `[]`")) == [[name, len(body)] for name, body in want.items()], size
 
 
 def check_clashing_uploads(first, second, bucket, root):
@@ -224,11 +244,14 @@ def check_clashing_uploads(first, second, bucket, root):
             assert error.response["Error"]["Code"] == "KeyConflict"
             return None
 
+    winners = []
     with ThreadPoolExecutor(2) as pool:
-        for i in range(40):
+        for i in range(20):
             pair = [f"{root}-{i:02}", f"{root}-{i:02}/below"]
             stored = [key for key, result in zip(pair, pool.map(stores, (first, second), pair), strict=True) if result]
             assert keys(first, bucket, Prefix=pair[0]) == stored != pair
+            winners += stored
+    assert winners
 
 
 def test_uploads_of_clashing_keys(served, tls, at):

@@ -23,14 +23,7 @@ for package in etcd-server etcd-client haproxy; do
 	compgen -G "$to/debs/$package/*.deb" >/dev/null ||
 		apt-get install -qqy --download-only --reinstall --no-install-recommends -o "Dir::Cache::archives=$to/debs/$package" "$package"
 done
-
-# The release on conda-forge is too old for the recipe. This commit calls itself 4.53.
-seaweedfs=github.com/seaweedfs/seaweedfs@v0.0.0-20261109003541-7506e5f91cd6
-if [ "$(cat "$to/seaweedfs/module" 2>/dev/null)" != $seaweedfs ]; then
-	GOFLAGS='' go -C / mod download $seaweedfs
-	GOFLAGS=-trimpath CGO_ENABLED=0 go -C "$(go env GOMODCACHE)/$seaweedfs" build -o "$to/seaweedfs/bin/weed" ./weed
-	echo $seaweedfs >"$to/seaweedfs/module"
-fi
+test/production/seaweedfs.sh
 
 test/clients/install.sh python go js java
 test/deploy/install.sh

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"math/rand/v2"
 	"strings"
 	"sync"
+	"time"
 
+	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
 
@@ -15,11 +17,13 @@ import (
 // underneath, and SeaweedFS acknowledges both writes and then loses one of the objects. So a write
 //
 //  1. records its key in the node's memory until the store has responded,
-//  2. asks every node for the recorded keys that clash with its own, and
+//  2. asks every node whether a recorded key clashes with its own, and
 //  3. asks the store for objects that clash with it.
 //
 // Of two clashing writes, the one that records its key later finds the other: in step 2 if that is in progress,
 // and in step 3 if it has finished. This needs no lock or lease, because a node's writes end with the node.
+
+const clashPause = 5 * time.Millisecond
 
 // Write names an object that is being written.
 type Write struct {
@@ -44,16 +48,16 @@ func (w *writes) add(write Write, n int) {
 	}
 }
 
-// Clashing returns the keys that this node is writing and that clash with a write.
-func (s *Store) Clashing(with Write) (keys []string) {
+// IsWritingClash reports whether this node is writing a key that clashes with a write.
+func (s *Store) IsWritingClash(with Write) bool {
 	s.writes.mu.Lock()
 	defer s.writes.mu.Unlock()
 	for w := range s.writes.count {
 		if w.Bucket == with.Bucket && (isBelow(w.Key, with.Key) || isBelow(with.Key, w.Key)) {
-			keys = append(keys, w.Key)
+			return true
 		}
 	}
-	return keys
+	return false
 }
 
 func isBelow(key, name string) bool {
@@ -64,30 +68,30 @@ func isBelow(key, name string) bool {
 // beginWrite returns store.ErrClash if key clashes with an object or another write. Otherwise the caller must call
 // done when the store has responded.
 func (b *Bucket) beginWrite(ctx context.Context, key string) (done func(), err error) {
+	if b.isPrivate {
+		return func() {}, nil
+	}
 	s, w := b.store, Write{b.name, key}
 	s.writes.add(w, 1)
 	done = func() { s.writes.add(w, -1) }
-	others := s.Clashing(w)
-	if s.cfg.ClashingAtPeers != nil {
-		others = append(others, s.cfg.ClashingAtPeers(ctx, w)...)
-	}
-	slices.Sort(others)
-	others = slices.Compact(others)
-	err = b.checkClash(ctx, key)
-	for i := 0; i < len(others) && err == nil; i++ {
-		// A write that is bound to fail does not count, or repeating it would block a whole folder.
-		switch err = b.checkClash(ctx, others[i]); {
-		case err == nil:
+	// The other write may be about to fail, so this one waits briefly. The limit is random, so that of two
+	// waiting writes one gives up first.
+	for attempts := 10 + rand.N(20); ; attempts-- {
+		contested := s.IsWritingClash(w) || s.cfg.PeerIsWritingClash != nil && s.cfg.PeerIsWritingClash(ctx, w)
+		if err = b.checkClash(ctx, key); err == nil && !contested {
+			return done, nil
+		}
+		if err == nil && attempts == 0 {
 			err = fmt.Errorf("%w: an upload of a clashing key is in progress", store.ErrClash)
-		case errors.Is(err, store.ErrClash):
-			err = nil
+		}
+		if err == nil {
+			err = retry.Wait(ctx, clashPause)
+		}
+		if err != nil {
+			done()
+			return nil, err
 		}
 	}
-	if err != nil {
-		done()
-		return nil, err
-	}
-	return done, nil
 }
 
 // checkClash returns store.ErrClash if the store has an object whose key clashes with key.

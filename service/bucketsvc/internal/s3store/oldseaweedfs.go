@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -25,8 +26,8 @@ import (
 // Two requests are reliable: a listing of one folder in a bucket that has never had versioning, and a listing of
 // versions that is not truncated. This file makes those requests, and walk.go builds pages from them.
 
-// firstSoundSeaweedFS is the oldest release that is known to have none of those faults.
-var firstSoundSeaweedFS = []int{4, 53}
+// firstFixedSeaweedFS is the oldest release that is known to have none of those faults.
+var firstFixedSeaweedFS = []int{4, 53}
 
 // oldSeaweedFSRisk names the races that a node can neither prevent nor detect.
 const oldSeaweedFSRisk = "an older release can lose an object that is written while it removes the object's empty folder, " +
@@ -37,26 +38,35 @@ var seaweedFSRelease = regexp.MustCompile(`^SeaweedFS .*?(\d+)\.(\d+)`)
 // recognize records what a response's Server header says about the store.
 func (s *Store) recognize(server string) {
 	s.seaweedFS.Store(strings.HasPrefix(server, "SeaweedFS"))
-	if old := isOldSeaweedFS(server); !s.oldSeaweedFS.Swap(old) && old {
+	if !isOldRelease(server) {
+		return
+	}
+	if s.oldSeenAt.Swap(time.Now().Unix()) == 0 {
 		s.cfg.Logger.Warn("upgrade the object store to SeaweedFS 4.53 or later", "release", server, "risk", oldSeaweedFSRisk)
 	}
 }
 
-func isOldSeaweedFS(server string) bool {
+// isOldSeaweedFS reports whether an old release has responded in the last five minutes. During an upgrade, several
+// releases may share one address.
+func (s *Store) isOldSeaweedFS() bool {
+	return time.Since(time.Unix(s.oldSeenAt.Load(), 0)) < 5*time.Minute
+}
+
+func isOldRelease(server string) bool {
 	match := seaweedFSRelease.FindStringSubmatch(server)
 	if match == nil {
 		return strings.HasPrefix(server, "SeaweedFS")
 	}
 	major, _ := strconv.Atoi(match[1]) // a number that is too large becomes the largest
 	minor, _ := strconv.Atoi(match[2])
-	return slices.Compare([]int{major, minor}, firstSoundSeaweedFS) < 0
+	return slices.Compare([]int{major, minor}, firstFixedSeaweedFS) < 0
 }
 
 // trusted returns the result of direct, or that of walked if the store is an old SeaweedFS. The node may learn
 // that only from direct's response.
 func trusted[T any](s *Store, direct, walked func() (T, error)) (T, error) {
-	if !s.oldSeaweedFS.Load() {
-		if result, err := direct(); !s.oldSeaweedFS.Load() {
+	if !s.isOldSeaweedFS() {
+		if result, err := direct(); !s.isOldSeaweedFS() {
 			return result, err
 		}
 	}

@@ -7,7 +7,7 @@ func TestOldSeaweedFSIsRecognized(t *testing.T) {
 		"SeaweedFS 30GB 4.18": true, "SeaweedFS 8000GB 3.99": true, "SeaweedFS 30GB 4.09": true, "SeaweedFS S3": true,
 		"SeaweedFS 30GB 4.53": false, "SeaweedFS 30GB 4.100": false, "SeaweedFS 30GB 5.00": false, "AmazonS3": false, "nginx/1.22": false, "": false,
 	} {
-		if got := isOldSeaweedFS(server); got != want {
+		if got := isOldRelease(server); got != want {
 			t.Errorf("%q: got %v", server, got)
 		}
 	}

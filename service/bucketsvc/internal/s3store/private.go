@@ -38,7 +38,7 @@ func (s *Store) existingPrivate() *Bucket { return s.privateOf(s.cfg.Cluster()) 
 
 // privateOf returns the private area of a cluster. Its requests are retried, and do not wait for clients' transfers.
 func (s *Store) privateOf(cluster string) *Bucket {
-	b := &Bucket{store: s, client: s.background, at: s3folder.Folder{Bucket: s.root.Bucket, Prefix: s.root.Prefix + privateFolder}}
+	b := &Bucket{store: s, client: s.background, isPrivate: true, at: s3folder.Folder{Bucket: s.root.Bucket, Prefix: s.root.Prefix + privateFolder}}
 	if s.RealBuckets() {
 		b.name = privateBucketPrefix + cluster
 		b.at = s.folder(b.name)

@@ -184,8 +184,8 @@ func (s *Store) Survey(ctx context.Context) (all []Finding, _ error) {
 			all = append(all, Finding{f.name, f.without})
 		}
 	}
-	if s.oldSeaweedFS.Load() {
-		all = append(all, Finding{"the corrections of SeaweedFS 4.53", oldSeaweedFSRisk})
+	if s.isOldSeaweedFS() {
+		all = append(all, Finding{"the fixes in SeaweedFS 4.53", oldSeaweedFSRisk})
 	}
 	return all, nil
 }

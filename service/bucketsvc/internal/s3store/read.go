@@ -69,10 +69,10 @@ func (b *Bucket) head(ctx context.Context, key, version string) (backend.Info, e
 	if strings.HasSuffix(key, "/") && strings.HasSuffix(info.ETag, "-0") { // a folder of SeaweedFS that has no marker
 		return backend.Info{}, store.ErrNoKey
 	}
-	if info.Size == 0 && version == "" && b.store.oldSeaweedFS.Load() { // with versioning, it describes any folder as an empty object
-		page, err := b.List(ctx, store.Query{Prefix: key, Delimiter: "/", Limit: 1})
-		if err != nil || len(page.Objects) == 0 || page.Objects[0].Key != key {
-			return backend.Info{}, cmp.Or(err, store.ErrNoKey)
+	// With versioning, an old SeaweedFS also describes a folder's name as an empty object with the version "null".
+	if info.Size == 0 && aws.ToString(out.VersionId) == "null" && !strings.HasSuffix(key, "/") && b.store.isOldSeaweedFS() {
+		if _, err := b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &b.at.Bucket, Key: aws.String(*real + "/")}); !isNotFound(err) {
+			return backend.Info{}, cmp.Or(b.translate(err), store.ErrNoKey)
 		}
 	}
 	return info, nil

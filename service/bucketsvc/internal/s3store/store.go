@@ -49,8 +49,8 @@ type Config struct {
 	Roots   *x509.CertPool // nil means the system's
 	Cluster func() string  // returns the cluster's ID in hex
 	Logger  *slog.Logger
-	// ClashingAtPeers, if set, returns what Clashing returns on the other nodes.
-	ClashingAtPeers func(context.Context, Write) []string
+	// PeerIsWritingClash, if set, reports whether IsWritingClash is true on another node.
+	PeerIsWritingClash func(context.Context, Write) bool
 }
 
 // Store is an object store. It is safe for concurrent use.
@@ -62,8 +62,8 @@ type Store struct {
 
 	writes        writes
 	privateExists atomic.Bool
-	seaweedFS     atomic.Bool // by the latest response
-	oldSeaweedFS  atomic.Bool // see oldseaweedfs.go
+	seaweedFS     atomic.Bool  // by the latest response
+	oldSeenAt     atomic.Int64 // when an old release of SeaweedFS last responded, in Unix seconds
 	probes        recent.Map[string, verdict]
 	confirmed     recent.Map[string, bool]
 	probing       singleflight.Group
@@ -111,11 +111,12 @@ func (s *Store) folder(name string) s3folder.Folder {
 
 // Bucket is a backend.Bucket.
 type Bucket struct {
-	store  *Store
-	client *s3.Client
-	name   string
-	at     s3folder.Folder
-	strict bool // a listing fails at a key that cannot be served, instead of leaving it out
+	store     *Store
+	client    *s3.Client
+	name      string
+	at        s3folder.Folder
+	strict    bool // a listing fails at a key that cannot be served, instead of leaving it out
+	isPrivate bool // it holds the cluster's own objects, whose keys never clash
 
 	// StillOpen, if set, is called before the end of an upload is sent, and fails if the bucket has been
 	// deleted meanwhile. The name may belong to another account by then.

@@ -114,7 +114,7 @@ func (b *Bucket) everVersioned(ctx context.Context) (bool, error) {
 	return err == nil && out.Status != "", b.translate(err)
 }
 
-// listLatest answers a listing of objects with a listing of versions.
+// listLatest implements a listing of objects with a listing of versions.
 func (b *Bucket) listLatest(ctx context.Context, in *s3.ListObjectsInput) (*s3.ListObjectsOutput, error) {
 	all, err := b.client.ListObjectVersions(ctx, &s3.ListObjectVersionsInput{
 		Bucket: in.Bucket, Prefix: in.Prefix, Delimiter: in.Delimiter, KeyMarker: in.Marker, MaxKeys: in.MaxKeys,
@@ -130,5 +130,19 @@ func (b *Bucket) listLatest(ctx context.Context, in *s3.ListObjectsInput) (*s3.L
 			})
 		}
 	}
+	// The next page begins after the last key. While versioning is suspended, a key's latest version comes last.
+	last := aws.ToString(all.NextKeyMarker)
+	if aws.ToString(all.NextVersionIdMarker) == "" || slices.ContainsFunc(listedVersions(all), func(v Version) bool { return v.Key == last && v.Latest }) {
+		return out, nil
+	}
+	o, err := b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: in.Bucket, Key: &last})
+	if isNotFound(err) || errors.Is(err, store.ErrInvalidKey) {
+		return out, nil
+	} else if err != nil {
+		return nil, err
+	}
+	out.Contents = append(out.Contents, types.Object{
+		Key: &last, ETag: o.ETag, Size: o.ContentLength, LastModified: o.LastModified, StorageClass: types.ObjectStorageClass(o.StorageClass),
+	})
 	return out, nil
 }
