@@ -21,7 +21,7 @@ ROUNDS = 5
 @pytest.fixture
 def store(tls):  # noqa: F811
     port = free_ports("https")["https"]
-    with seaweedfs("shared", f"-s3.port.https={port}", f"-s3.cert.file={tls.flags[1]}", f"-s3.key.file={tls.flags[3]}") as s3:
+    with seaweedfs("shared", "-volume.max=500", f"-s3.port.https={port}", f"-s3.cert.file={tls.flags[1]}", f"-s3.key.file={tls.flags[3]}") as s3:
         s3.parameters, s3.with_tls = f"?region=us-east-1&endpoint={s3.meta.endpoint_url}", f"https://127.0.0.1:{port}"
         yield s3
 
