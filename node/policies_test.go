@@ -14,6 +14,8 @@ import (
 
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/delivery/destination"
+	"github.com/runnel-io/runnel/delivery/destination/directory"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/keyring"
@@ -46,6 +48,11 @@ func startPolicyTrio(t *testing.T) *policyTrio {
 	if _, err := ring.Create(keyring.DefaultAlias, time.Now()); err != nil {
 		t.Fatal(err)
 	}
+	objects, err := directory.Open(buckets)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = objects.Close() })
 	c.trio = startTrio(t, func(i int, cfg *Config) {
 		peer, err := c.hosts[i].Listen(peerPort)
 		if err := errors.Join(err, cfg.Peer.Close()); err != nil {
@@ -53,11 +60,11 @@ func startPolicyTrio(t *testing.T) *policyTrio {
 		}
 		cfg.Peer, cfg.Dial, cfg.Join, cfg.Broker.Advertised.Peer = peer, c.hosts[i].Dial, join, join[i]
 		cfg.Keys = ring
+		cfg.Delivery.Buckets = func(bucket, _ string) (destination.Store, error) { return destination.Under(objects, bucket), nil }
 		cfg.Auth, cfg.HTTP, cfg.GRPC, cfg.Delivery.Place.Dir = auth.Strict, testnet.Listen(t), testnet.Listen(t), buckets
 	})
 	t.Cleanup(c.fabric.Heal)
 	operator := c.client(c.nodes[0].Addr().GRPC)
-	var err error
 	c.admin, err = operator.CreateKey(t.Context(), client.KeySpec{Policies: []string{mayAll}})
 	c.must(err)
 	c.bob, err = operator.CreateKey(t.Context(), client.KeySpec{User: "bob", Policies: []string{mayList}})

@@ -84,6 +84,10 @@ func (s *Service) Put(ctx context.Context, caller *auth.Caller, g *store.Group, 
 	if err := cmp.Or(g.CheckRoom(f.Name), s.authorize(ctx, caller, &f)); err != nil {
 		return err
 	}
+	// The search reads delivery streams from this node's metadata, which may lack one that has just been created.
+	if err := s.env.Broker.Cluster().ReadBarrier(ctx); err != nil {
+		return err
+	}
 	if err := s.checkLoop(ctx, &f); err != nil {
 		return err
 	}
