@@ -62,7 +62,8 @@ class Ledger:
         self.env = env
         # A write is tried once, so that an unknown outcome never counts as acknowledged and never stores a record twice.
         self.kinesis, self.s3 = (
-            cluster.client(env, service, retries={"total_max_attempts": 1}, read_timeout=20) for service in ("kinesis", "s3"))
+            cluster.client(env, service, retries={"total_max_attempts": 1}, read_timeout=20, max_pool_connections=16)
+            for service in ("kinesis", "s3"))
 
     def put_record(self, number: int) -> None:
         data = b"%d\n" % number
@@ -110,7 +111,7 @@ class Ledger:
         eventually(lambda: len(self.records) > records + 100 and len(self.objects) > objects + 50, timeout=240)
 
     def check(self) -> None:
-        """Checks the writes that were acknowledged before the call."""
+        """Checks the writes that were acknowledged before the call, and waits for their delivery."""
         records, objects, replaced = set(self.records), list(self.objects), list(self.replaced)
         assert replaced and len(replaced) == len(set(replaced)), "two conditional writes have replaced the same object"
         kinesis, s3 = (cluster.client(self.env, service, retries={"total_max_attempts": 8}, read_timeout=20) for service in ("kinesis", "s3"))

@@ -74,6 +74,9 @@ def test_restore_the_cluster_with_little_memory(ledger):
 
     with ledger.writing():
         ledger.await_progress()
+    ledger.check()
+    # A restored cluster repeats what the old one has delivered after the backup.
+    cluster.runnel("delivery", "pause", ledger.name)
     s3 = guest()
     s3.create_bucket(Bucket=at["Bucket"], CreateBucketConfiguration={"LocationConstraint": "eu-west-1"})
     s3.put_object(**at, Body=b"theirs")

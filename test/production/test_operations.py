@@ -115,4 +115,4 @@ def test_doctor():
     node = NODES[1]
     for report in runnel("doctor"), node.run("runnel", "doctor"), node.run("runnel", "doctor", "--config", "/etc/runnel/runnel.conf"):
         assert "all 3 nodes respond" in report and " 0 failures" in report, report
-        assert not re.search(r"^warn +(buckets|objects +(?!the object store lacks .*encryption))", report, re.MULTILINE), report
+        assert not re.search(r"^warn +(buckets|objects +(?! |the object store lacks encryption))", report, re.MULTILINE), report

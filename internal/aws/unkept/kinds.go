@@ -26,9 +26,9 @@ const (
 
 var kinds = map[Kind]struct{ effect, remedy string }{
 	AlarmMetric:      {"its metric is not recorded, so the alarm never has data", "watch a metric that ListMetrics returns"},
-	BucketEncryption: {"objects are stored without encryption", "keep the directory of the buckets on an encrypted volume"},
+	BucketEncryption: {"objects are stored without encryption", "keep the directory or object store of the buckets on encrypted volumes"},
 	BucketLogging:    {"no access logs are written", "use --audit-log, which records changes to buckets and objects"},
-	BucketVersioning: {"an overwritten or deleted object cannot be recovered", "take snapshots of the directory of the buckets"},
+	BucketVersioning: {"an overwritten or deleted object cannot be recovered", "take snapshots of the directory or object store of the buckets"},
 	FilterEncryption: {"the filter patterns are stored without encryption", "keep the data directory on an encrypted volume"},
 	KeyPolicy:        {"the key's policy is not enforced", "restrict the policies of access keys and roles"},
 	KeyRotation:      {"the key is not rotated automatically", "rotate the key in the key ring yourself"},
