@@ -156,31 +156,67 @@ var thirdScript = []step{
 func TestScript(t *testing.T) { forEachRelease(t, testScript) }
 
 func testScript(t *testing.T, r release) {
-	want := listOf(t, r, "output.json", func() document { return runScripts(t, r, r.program(t), r.program(t)) })
-	released, current := r.program, currentProgram
-	for name, programs := range map[string][2]func(testing.TB) processes.Program{
-		"released CLI and current server": {released, current},
-		"current CLI and released server": {current, released},
-		"current CLI and current server":  {current, current},
+	want := listOf(t, r, "output.json", func() document { return runScripts(t, r, binaries{cli: r.program(t), server: r.program(t)}) })
+	for name, choose := range map[string]func(*testing.T) binaries{
+		"released CLI and upgraded server": func(t *testing.T) binaries {
+			return binaries{cli: r.program(t), server: currentProgram(t), founder: r.program(t)}
+		},
+		"released CLI and current server": func(t *testing.T) binaries {
+			return binaries{cli: r.program(t), server: currentProgram(t), backupReader: currentProgram(t)}
+		},
+		"current CLI and released server": func(t *testing.T) binaries { return binaries{cli: currentProgram(t), server: r.program(t)} },
+		"current CLI and current server":  func(t *testing.T) binaries { return binaries{cli: currentProgram(t), server: currentProgram(t)} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			diffDocuments(want, runScripts(t, r, programs[0](t), programs[1](t))).wantNone(t)
+			diffDocuments(want, runScripts(t, r, choose(t))).wantNone(t)
 		})
 	}
 }
 
+// binaries says which binary has which part in a run of the scripts.
+type binaries struct {
+	cli, server processes.Program
+	// founder, if set, creates the server's data, which then keeps the founder's format version.
+	founder processes.Program
+	// backupReader is set if the data has a newer format version than cli supports. "stream restore" decodes the backup
+	// itself, so cli must reject it. backupReader then repeats the step.
+	backupReader processes.Program
+}
+
+func (b binaries) start(n *node) {
+	n.t.Helper()
+	if b.founder.Binary != "" {
+		n.start(b.founder)
+		n.Stop()
+	}
+	n.start(b.server)
+}
+
+// run runs one command line with the given environment.
+func (b binaries) run(t *testing.T, env, args []string) processes.Result {
+	t.Helper()
+	result := b.cli.With(env...).Run(t, args...)
+	if b.backupReader.Binary == "" || args[0] != "stream" || args[1] != "restore" {
+		return result
+	}
+	if result.Code != 1 {
+		t.Errorf("runnel %s with a backup of a newer format: exit code %d, want 1\n%s", strings.Join(args, " "), result.Code, result.Stderr)
+	}
+	return b.backupReader.With(env...).Run(t, args...)
+}
+
 // runScripts runs the release's scripts, each on a new node, and returns the types in their JSON output.
-func runScripts(t *testing.T, r release, cli, server processes.Program) document {
+func runScripts(t *testing.T, r release, b binaries) document {
 	t.Helper()
 	output := document{}
 	n := newNode(t, site{}, "server", "--bootstrap-expect", "1")
-	n.start(server)
-	runScript(t, cli.With("RUNNEL_ENDPOINT="+n.GRPC), script, output)
+	b.start(n)
+	runScript(t, b, []string{"RUNNEL_ENDPOINT=" + n.GRPC}, script, output)
 	n.Stop()
 	if r.hasServices() {
-		n := newNode(t, newSiteWith(t, r, server), "dev")
-		n.start(server)
+		n := newNode(t, newSiteWith(t, r, b.server), "dev")
+		b.start(n)
 		admin := n.createAdminKey()
 		data, s := newDataset("shop"), n.connect(admin)
 		data.createCatalog(s)
@@ -190,14 +226,14 @@ func runScripts(t *testing.T, r release, cli, server processes.Program) document
 		if r.format >= thirdRelease.format {
 			steps = slices.Concat(steps, thirdScript)
 		}
-		runScript(t, cli.With("RUNNEL_ENDPOINT="+n.GRPC, "RUNNEL_KEY="+keyFile(t, admin)), steps, output)
+		runScript(t, b, []string{"RUNNEL_ENDPOINT=" + n.GRPC, "RUNNEL_KEY=" + keyFile(t, admin)}, steps, output)
 		n.Stop()
 	}
 	return output.types()
 }
 
 // runScript checks the exit codes of the steps, and adds their JSON output to a document.
-func runScript(t *testing.T, cli processes.Program, steps []step, output document) {
+func runScript(t *testing.T, b binaries, env []string, steps []step, output document) {
 	t.Helper()
 	nowhere, err := freeport.Addr()
 	check(t, err)
@@ -214,7 +250,7 @@ func runScript(t *testing.T, cli processes.Program, steps []step, output documen
 		for i := range args {
 			args[i] = expand.Replace(args[i])
 		}
-		r := cli.Run(t, args...)
+		r := b.run(t, env, args)
 		if r.Code != step.code {
 			t.Errorf("runnel %s: exit code %d, want %d\n%s", step.line, r.Code, step.code, r.Stderr)
 		} else if strings.HasSuffix(step.line, " json") {
