@@ -13,11 +13,7 @@ until run 'fs.ls /buckets' | grep -qE '(^| )runnel$'; do
 	sleep 1
 done &
 
-# Other containers reach only the S3 gateway. Its gRPC port listens on the same address and can add keys, so it
-# gets an empty certificate, with which no connection succeeds.
-export WEED_GRPC_S3_CERT=/dev/null WEED_GRPC_S3_KEY=/dev/null WEED_GRPC_CA=/dev/null
-dir=$1
-shift
-if weed server -h 2>&1 | grep -q s3.port.lance; then set -- -s3.port.lance=0 -s3.autoCreateBucket=false; fi # older releases lack these
-exec weed -logtostderr server -dir="$dir" -ip=127.0.0.1 -master.telemetry=false -master.volumeSizeLimitMB=256 -volume.max=0 \
-	-s3 -s3.ip.bind=0.0.0.0 -s3.iam=false -s3.port.iceberg=0 "$@"
+# Other containers reach only the S3 gateway. Its gRPC port listens on the same address and can add keys, but rejects
+# callers from other hosts. Release 4.18 accepts them, and does not start with these flags.
+exec weed -logtostderr server -dir="$1" -ip=127.0.0.1 -master.telemetry=false -master.volumeSizeLimitMB=256 -volume.max=0 \
+	-s3 -s3.ip.bind=0.0.0.0 -s3.iam=false -s3.port.iceberg=0 -s3.port.lance=0 -s3.autoCreateBucket=false

@@ -295,7 +295,10 @@ var parts = []part{
 	{
 		name: "production", about: "the manual's cluster under systemd with HAProxy and SeaweedFS: examples, SDKs, SAM, destroyed hosts",
 		command: "make test-production", packages: []string{"test/clients"}, server: everyService,
-		files: []string{"test/production", "test/clients", "test/deploy", "test/real/jobs", "test/real/spark", "examples", "deploy/package", "deploy/seaweedfs"},
+		files: []string{
+			"test/production", "test/clients", "test/deploy", "test/real/jobs", "test/real/spark", "examples",
+			"deploy/package", "deploy/seaweedfs", "deploy/compose/seaweedfs.sh",
+		},
 	},
 	{
 		name: "chart", about: "the Helm chart, also on a Kubernetes control plane",

@@ -6,7 +6,7 @@ from hosts import NODES, STATE
 import cluster
 
 # The SDK suites expect to list only their own resources. The last stage destroys hosts, and then the cluster.
-STAGES = ("test_store", "test_sdks", "test_scenarios", "test_operations", "test_host_loss")
+STAGES = ("test_store", "test_compose_store", "test_sdks", "test_scenarios", "test_operations", "test_host_loss")
 
 
 def pytest_collection_modifyitems(items):
