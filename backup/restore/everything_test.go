@@ -62,6 +62,7 @@ func TestEveryKindOfStateSurvives(t *testing.T) {
 		populate(t, original)
 		populateBuckets(t, original, objects)
 		awaitBackgroundWork(t, original)
+		populateDeletedName(t, original)
 		want := describe(t, original)
 		describeServices(t, original, now, want)
 		describeVideo(t, original, want)
@@ -262,15 +263,6 @@ func populate(t *testing.T, c *cluster) {
 	check(t, err)
 	_, err = c.client.CreateKey(ctx, client.KeySpec{User: "ann"})
 	check(t, err)
-	// A name keeps a row only if its stream is created and deleted within the same second.
-	testenv.Eventually(t, "the row of a deleted stream's name", func() bool {
-		c.create(t, "deleted", 1)
-		check(t, c.client.DeleteStream(ctx, "deleted"))
-		check(t, c.client.WaitDeleted(ctx, "deleted"))
-		check(t, c.nodes[0].Broker().Cluster().ReadBarrier(ctx))
-		_, row, err := c.nodes[0].Broker().Cluster().Store().Get(key.MetaName("deleted"))
-		return err == nil && row.Close() == nil
-	})
 	check(t, c.client.SetUndoPeriod(ctx, time.Hour))
 	c.create(t, "kept", 1)
 	check(t, c.put(ctx, newLedger(), "kept", "kept", 5, 10))
@@ -284,6 +276,22 @@ func populate(t *testing.T, c *cluster) {
 	awsCall{home, firehose, "PutRecord", `{"DeliveryStreamName":"lake","Record":{"Data":"dW5kZWxpdmVyZWQ="}}`}.send(t, c)
 	testenv.Eventually(t, "the end of all changes", func() bool {
 		return !strings.Contains(fmt.Sprint(describe(t, c)), "CREATING")
+	})
+}
+
+// populateDeletedName leaves the row of a deleted stream's name. A name gets one only if its stream is created and
+// deleted within the same second. Any stream that is created or deleted in a later second removes the row, so this
+// must be the last change to the streams.
+func populateDeletedName(t *testing.T, c *cluster) {
+	t.Helper()
+	ctx := t.Context()
+	testenv.Eventually(t, "the row of a deleted stream's name", func() bool {
+		c.create(t, "deleted", 1)
+		check(t, c.client.DeleteAndPurgeStream(ctx, "deleted"))
+		check(t, c.client.WaitDeleted(ctx, "deleted"))
+		check(t, c.nodes[0].Broker().Cluster().ReadBarrier(ctx))
+		_, row, err := c.nodes[0].Broker().Cluster().Store().Get(key.MetaName("deleted"))
+		return err == nil && row.Close() == nil
 	})
 }
 
