@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/bucketsvc/store"
 )
@@ -21,9 +23,16 @@ import (
 //  3. asks the store for objects that clash with it.
 //
 // Of two clashing writes, the one that records its key later finds the other: in step 2 if that is in progress,
-// and in step 3 if it has finished. This needs no lock or lease, because a node's writes end with the node.
+// and in step 3 if it has finished.
+//
+// A store completes a request that it has received whole, even if the sender has gone. So a key stays recorded
+// for unansweredWriteTime if no response came. The records end with the node, so a write is unprotected from the
+// node's death until the store has completed it.
 
-const clashPause = 5 * time.Millisecond
+const (
+	clashPause          = 5 * time.Millisecond
+	unansweredWriteTime = time.Minute
+)
 
 // Write names an object that is being written.
 type Write struct {
@@ -65,15 +74,30 @@ func isBelow(key, name string) bool {
 	return ok && strings.HasPrefix(rest, "/")
 }
 
+// isUnanswered reports whether a request failed without a response from the store itself.
+func isUnanswered(err error) bool {
+	if err == nil || errors.Is(err, store.ErrInvalidKey) {
+		return false
+	}
+	status := statusOf(err)
+	return status < 400 && codeOf(err) == "" || status == http.StatusBadGateway || status == http.StatusGatewayTimeout
+}
+
 // beginWrite returns store.ErrClash if key clashes with an object or another write. Otherwise the caller must call
-// done when the store has responded.
-func (b *Bucket) beginWrite(ctx context.Context, key string) (done func(), err error) {
+// done when its request has ended, and say whether the store may still complete it.
+func (b *Bucket) beginWrite(ctx context.Context, key string) (done func(mayComplete bool), err error) {
 	if b.isPrivate {
-		return func() {}, nil
+		return func(bool) {}, nil
 	}
 	s, w := b.store, Write{b.name, key}
 	s.writes.add(w, 1)
-	done = func() { s.writes.add(w, -1) }
+	done = func(mayComplete bool) {
+		if mayComplete {
+			time.AfterFunc(unansweredWriteTime, supervise.Func(ctx, func() { s.writes.add(w, -1) }))
+		} else {
+			s.writes.add(w, -1)
+		}
+	}
 	// The other write may be about to fail, so this one waits briefly. The limit is random, so that of two
 	// waiting writes one gives up first.
 	for attempts := 10 + rand.N(20); ; attempts-- {
@@ -88,7 +112,7 @@ func (b *Bucket) beginWrite(ctx context.Context, key string) (done func(), err e
 			err = retry.Wait(ctx, clashPause)
 		}
 		if err != nil {
-			done()
+			done(false)
 			return nil, err
 		}
 	}

@@ -38,11 +38,11 @@ func (s *Store) checked(name, kmsKey string, before func(ctx context.Context, pa
 					return out, m, err
 				}
 				if key := newKey(in.Parameters); key != nil {
-					done, err := b.beginWrite(ctx, strings.TrimPrefix(*key, b.at.Prefix))
-					if err != nil {
+					var done func(bool)
+					if done, err = b.beginWrite(ctx, strings.TrimPrefix(*key, b.at.Prefix)); err != nil {
 						return out, m, err
 					}
-					defer done()
+					defer func() { done(isUnanswered(err)) }()
 				}
 				return next.HandleInitialize(ctx, in)
 			}), middleware.Before)

@@ -241,7 +241,8 @@ func (b *Bucket) complete(ctx context.Context, key, id string, c store.Completio
 	if err != nil {
 		return info, err
 	}
-	defer done()
+	var mayComplete bool
+	defer func() { done(mayComplete) }()
 	if n := len(c.Parts); n > 0 && c.Parts[n-1].Number != n {
 		if err := b.store.existingPrivate().putBytes(ctx, gapsFolder+id, nil); err != nil {
 			return info, err
@@ -249,6 +250,7 @@ func (b *Bucket) complete(ctx context.Context, key, id string, c store.Completio
 	}
 	out, err := b.client.CompleteMultipartUpload(ctx, in)
 	if err != nil {
+		mayComplete = isUnanswered(err)
 		return info, b.translateWrite(ctx, key, in.IfMatch, err)
 	}
 	info.ETag, info.Version = unquote(out.ETag), b.version(out.VersionId)

@@ -37,6 +37,7 @@ type upload struct {
 	verifier *backend.Verifier
 	from     io.Reader // nil after finish
 	begun    bool
+	sent     int64 // bytes that Read has returned; constant after finish
 }
 
 // newUpload also returns the body's checksum if that is known before the body is sent.
@@ -72,7 +73,9 @@ func (u *upload) Read(p []byte) (int, error) {
 		return 0, io.ErrClosedPipe
 	}
 	u.begun = true
-	return u.from.Read(p)
+	n, err := u.from.Read(p)
+	u.sent += int64(n)
+	return n, err
 }
 
 // body returns what to give the SDK, which can send a small body again.
@@ -150,7 +153,8 @@ func (b *Bucket) Put(ctx context.Context, key string, body store.Body, a store.A
 	if err != nil {
 		return info, err
 	}
-	defer done()
+	var mayComplete bool
+	defer func() { done(mayComplete) }()
 	if in.IfMatch, in.IfNoneMatch, err = b.conditions(ctx, conditionalPut, key, c); err != nil {
 		return info, err
 	}
@@ -169,7 +173,9 @@ func (b *Bucket) Put(ctx context.Context, key string, body store.Body, a store.A
 	}
 	in.Body = u.body()
 	out, err := b.client.PutObject(ctx, in, streamed, withHeaders(headers))
+	unanswered := isUnanswered(err)
 	if info.Digest, err = u.finish(b.translateWrite(ctx, key, in.IfMatch, err)); err != nil {
+		mayComplete = unanswered && (body.Size <= smallBody || u.sent == body.Size)
 		return info, err
 	}
 	info.Key, info.Size, info.ETag, info.Version = key, body.Size, unquote(out.ETag), b.version(out.VersionId)
