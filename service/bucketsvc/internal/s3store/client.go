@@ -49,7 +49,7 @@ func (s *Store) newClient(ctx context.Context, parameters url.Values, connection
 		watched := watchedClient{o.HTTPClient}
 		o.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
 			response, err := watched.Do(r)
-			if err == nil && response.StatusCode < http.StatusInternalServerError { // else it may be a proxy's
+			if err == nil {
 				s.recognize(response.Header.Get("Server"))
 			}
 			return response, err

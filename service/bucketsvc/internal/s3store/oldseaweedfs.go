@@ -35,9 +35,12 @@ const oldSeaweedFSRisk = "an older release can lose an object that is written wh
 
 var seaweedFSRelease = regexp.MustCompile(`^SeaweedFS .*?(\d+)\.(\d+)`)
 
-// recognize records what a response's Server header says about the store.
+// recognize records what a response's Server header says about the store. Another name proves nothing, because a
+// proxy may have responded.
 func (s *Store) recognize(server string) {
-	s.seaweedFS.Store(strings.HasPrefix(server, "SeaweedFS"))
+	if strings.HasPrefix(server, "SeaweedFS") {
+		s.seaweedFS.Store(true)
+	}
 	if !isOldRelease(server) {
 		return
 	}

@@ -12,3 +12,14 @@ func TestOldSeaweedFSIsRecognized(t *testing.T) {
 		}
 	}
 }
+
+func TestResponseOfProxyDoesNotHideSeaweedFS(t *testing.T) {
+	var s Store
+	if s.recognize("nginx/1.22"); s.seaweedFS.Load() {
+		t.Error("nginx was taken for SeaweedFS")
+	}
+	s.recognize("SeaweedFS 30GB 4.53")
+	if s.recognize("nginx/1.22"); !s.seaweedFS.Load() {
+		t.Error("SeaweedFS was forgotten")
+	}
+}

@@ -62,7 +62,7 @@ type Store struct {
 
 	writes        writes
 	privateExists atomic.Bool
-	seaweedFS     atomic.Bool  // by the latest response
+	seaweedFS     atomic.Bool  // whether SeaweedFS has ever responded
 	oldSeenAt     atomic.Int64 // when an old release of SeaweedFS last responded, in Unix seconds
 	probes        recent.Map[string, verdict]
 	confirmed     recent.Map[string, bool]
