@@ -6,10 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/testkit/freeport"
 	"github.com/runnel-io/runnel/internal/testkit/processes"
 )
@@ -162,7 +164,11 @@ func testScript(t *testing.T, r release) {
 			return binaries{cli: r.program(t), server: currentProgram(t), founder: r.program(t)}
 		},
 		"released CLI and current server": func(t *testing.T) binaries {
-			return binaries{cli: r.program(t), server: currentProgram(t), backupReader: currentProgram(t)}
+			b := binaries{cli: r.program(t), server: currentProgram(t)}
+			if r.format < metadata.ProgramVersion {
+				b.backupReader = currentProgram(t)
+			}
+			return b
 		},
 		"current CLI and released server": func(t *testing.T) binaries { return binaries{cli: currentProgram(t), server: r.program(t)} },
 		"current CLI and current server":  func(t *testing.T) binaries { return binaries{cli: currentProgram(t), server: currentProgram(t)} },
@@ -193,6 +199,10 @@ func (b binaries) start(n *node) {
 	n.start(b.server)
 }
 
+// unreadableBackup matches a released CLI's errors for newer metadata. The CLI reads the streams before the version,
+// and takes a deleted stream that is kept for undo for a second one of the same name.
+var unreadableBackup = regexp.MustCompile(`uses format version \d+|stream incarnations \d+ and \d+ are both named`)
+
 // run runs one command line with the given environment.
 func (b binaries) run(t *testing.T, env, args []string) processes.Result {
 	t.Helper()
@@ -200,8 +210,8 @@ func (b binaries) run(t *testing.T, env, args []string) processes.Result {
 	if b.backupReader.Binary == "" || args[0] != "stream" || args[1] != "restore" {
 		return result
 	}
-	if result.Code != 1 {
-		t.Errorf("runnel %s with a backup of a newer format: exit code %d, want 1\n%s", strings.Join(args, " "), result.Code, result.Stderr)
+	if result.Code != 1 || !unreadableBackup.MatchString(result.Stderr) {
+		t.Errorf("runnel %s with a backup of a newer format: exit code %d, want 1 and an error about the backup\n%s", strings.Join(args, " "), result.Code, result.Stderr)
 	}
 	return b.backupReader.With(env...).Run(t, args...)
 }
