@@ -30,8 +30,9 @@ import (
 // node's death until the store has completed it.
 
 const (
-	clashPause          = 5 * time.Millisecond
-	unansweredWriteTime = time.Minute
+	clashPause = 5 * time.Millisecond
+	// unansweredWriteTime is twice as long as SeaweedFS stalls after the loss of a host.
+	unansweredWriteTime = 3 * time.Minute
 )
 
 // Write names an object that is being written.

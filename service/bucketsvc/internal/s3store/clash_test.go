@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
@@ -42,7 +43,7 @@ func emptyStore(put clientFunc) *Store {
 			return respond(http.StatusOK, "")
 		}),
 	}, func(o *s3.Options) { o.APIOptions = append(o.APIOptions, s.explainFailures) })
-	s.background = s.client
+	s.background = s3.New(s.client.Options(), func(o *s3.Options) { o.Retryer = retry.NewStandard() })
 	return s
 }
 
@@ -52,13 +53,14 @@ func putZeros(ctx context.Context, s *Store, key string, size int) error {
 	return err
 }
 
+func delivered(ctx context.Context, s *Store) error {
+	objects := s.ForDelivery("bucket", "", func(context.Context) error { return nil })
+	return objects.Put(ctx, destination.Object{Name: "a", Write: func(io.Writer) error { return nil }})
+}
+
 func TestUnansweredWriteExcludesClashingKeys(t *testing.T) {
 	small := func(ctx context.Context, s *Store) error { return putZeros(ctx, s, "a", 1) }
 	large := func(ctx context.Context, s *Store) error { return putZeros(ctx, s, "a", 2*smallBody) }
-	delivered := func(ctx context.Context, s *Store) error {
-		objects := s.ForDelivery("bucket", "", func(context.Context) error { return nil })
-		return objects.Put(ctx, destination.Object{Name: "a", Write: func(io.Writer) error { return nil }})
-	}
 	const whole, none = 1 << 20, 0
 	for name, c := range map[string]struct {
 		write    func(context.Context, *Store) error
@@ -91,13 +93,33 @@ func TestUnansweredWriteExcludesClashingKeys(t *testing.T) {
 			if c.write(impatient, s) == nil {
 				t.Fatalf("%s succeeded", name)
 			}
-			if err := putZeros(t.Context(), s, "a/b", 1); !errors.Is(err, c.want) {
-				t.Errorf("%s: the clashing upload got %v, want %v", name, err, c.want)
+			for _, wait := range []time.Duration{0, unansweredWriteTime - time.Second} {
+				time.Sleep(wait)
+				if err := putZeros(t.Context(), s, "a/b", 1); !errors.Is(err, c.want) {
+					t.Errorf("%s: after %v, the clashing upload got %v, want %v", name, wait, err, c.want)
+				}
 			}
-			time.Sleep(unansweredWriteTime)
+			time.Sleep(time.Second)
 			if err := putZeros(t.Context(), s, "a/b", 1); err != nil {
 				t.Errorf("%s: a later upload got %v", name, err)
 			}
 		})
 	}
+}
+
+func TestRetryDoesNotHideAnUnansweredWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		statuses := []int{http.StatusGatewayTimeout, http.StatusForbidden}
+		s := emptyStore(func(*http.Request) (*http.Response, error) {
+			status := statuses[0]
+			statuses = statuses[1:]
+			return respond(status, "")
+		})
+		if err := delivered(t.Context(), s); err == nil || len(statuses) > 0 {
+			t.Fatalf("error %v, with %d responses unused", err, len(statuses))
+		}
+		if err := putZeros(t.Context(), s, "a/b", 1); !errors.Is(err, store.ErrClash) {
+			t.Errorf("the clashing upload got %v", err)
+		}
+	})
 }

@@ -3,8 +3,10 @@ package s3store
 import (
 	"context"
 	"iter"
+	"slices"
 	"strings"
 
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/middleware"
 
@@ -42,7 +44,7 @@ func (s *Store) checked(name, kmsKey string, before func(ctx context.Context, pa
 					if done, err = b.beginWrite(ctx, strings.TrimPrefix(*key, b.at.Prefix)); err != nil {
 						return out, m, err
 					}
-					defer func() { done(isUnanswered(err)) }()
+					defer func() { done(err != nil && hasUnansweredAttempt(m)) }()
 				}
 				return next.HandleInitialize(ctx, in)
 			}), middleware.Before)
@@ -53,6 +55,12 @@ func (s *Store) checked(name, kmsKey string, before func(ctx context.Context, pa
 		return objects
 	}
 	return destination.Under(objects, strings.TrimSuffix(b.at.Prefix, "/"))
+}
+
+// hasUnansweredAttempt reports whether the store failed to respond to any of the SDK's attempts at a request.
+func hasUnansweredAttempt(m middleware.Metadata) bool {
+	attempts, _ := retry.GetAttemptResults(m)
+	return slices.ContainsFunc(attempts.Results, func(a retry.AttemptResult) bool { return isUnanswered(a.Err) })
 }
 
 // newKey returns the key of a request that begins or completes an object, or nil.
