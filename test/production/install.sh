@@ -38,6 +38,8 @@ if ! cmp -s "$pins" "$to/mirror/requirements.txt"; then
 	ln -s "$HOME/.m2/repository" "$to/mirror/maven"
 	cp "$pins" "$to/mirror"
 fi
+# The tests of served buckets start nodes of their own, outside the hosts.
+"$to/pip/bin/pip" install -q --disable-pip-version-check --no-index --find-links "$to/mirror/wheels" --upgrade duckdb-cli
 
 # The hosts install the JavaScript SDKs from this cache of npm.
 if [ ! -d "$to/sdk" ]; then

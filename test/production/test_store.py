@@ -96,7 +96,7 @@ def test_an_object_that_asks_for_encryption_is_readable(app):
 def test_the_s3_api_over_this_release():
     """CI runs these tests against an older release."""
     run_suite(ROOT / ".ci/isolated", sys.executable, "-m", "pytest", "--tb=short", "-p", "no:cacheprovider", "test/clients/test_served_buckets.py",
-              path=[DOWNLOADS / "seaweedfs/bin", ROOT / "bin/clients/programs/bin"],
+              path=[DOWNLOADS / "seaweedfs/bin", ROOT / "bin/clients/programs/bin", DOWNLOADS / "pip/bin"],
               env={"AWS_ACCESS_KEY_ID": "AKIAEXAMPLE", "AWS_SECRET_ACCESS_KEY": "any", "AWS_DEFAULT_REGION": "us-east-1"})
 
 
