@@ -2,7 +2,9 @@ package bucketsvc
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
@@ -22,5 +24,11 @@ func (s *Service) peerIsWritingClash(ctx context.Context, w s3store.Write) bool 
 	defer cancel()
 	b := s.env.Broker
 	results := fanout.Ask(ctx, fanout.Peers(b.Cluster()), func(node string) (bool, error) { return callClashing.At(ctx, b, node, w) })
+	if i := slices.IndexFunc(results, func(r fanout.Result[bool]) bool { return r.Err != nil }); i >= 0 && !errors.Is(ctx.Err(), context.Canceled) {
+		if minute := time.Now().Unix() / 60; s.silentPeerMinute.Swap(minute) != minute {
+			s.env.Logger.Warn("a node did not report its uploads in progress; if one of them has a key that clashes with a new upload, an object can be lost",
+				"node", results[i].Node, "bucket", w.Bucket, "key", w.Key, "error", results[i].Err)
+		}
+	}
 	return slices.ContainsFunc(results, func(r fanout.Result[bool]) bool { return r.Value })
 }

@@ -8,6 +8,7 @@ package bucketsvc
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -30,6 +31,8 @@ type Service struct {
 	env     *service.Env
 	buckets *registry.Registry
 	expirer *lifecycle.Expirer
+
+	silentPeerMinute atomic.Int64 // of the latest warning by peerIsWritingClash, since the Unix epoch
 }
 
 // New returns the service for the buckets of delivery.

@@ -532,3 +532,4 @@ def test_three_nodes_and_the_loss_of_one(store):
         rows = other.get_paginator("get_query_results").paginate(**query).search("ResultSet.Rows[].Data[0].VarCharValue")
         assert list(rows)[1:] == [str(n) for n in range(1, 1501)]
         check_clashing_uploads(*nodes[1:], "counted", "later")
+        assert "did not report its uploads in progress" in members[1].said()

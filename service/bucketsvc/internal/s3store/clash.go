@@ -94,6 +94,8 @@ func (b *Bucket) beginWrite(ctx context.Context, key string) (done func(mayCompl
 	s.writes.add(w, 1)
 	done = func(mayComplete bool) {
 		if mayComplete {
+			s.cfg.Logger.Warn("the object store did not respond to an upload and may still complete it; "+
+				"until it has, an upload of a clashing key can cause the loss of an object", "bucket", b.name, "key", key, "clashes_rejected_for", unansweredWriteTime)
 			time.AfterFunc(unansweredWriteTime, supervise.Func(ctx, func() { s.writes.add(w, -1) }))
 		} else {
 			s.writes.add(w, -1)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -26,7 +27,7 @@ func respond(status int, body string) (*http.Response, error) {
 
 // emptyStore returns a store that shows no objects, and passes uploads of the key "a" to put.
 func emptyStore(put clientFunc) *Store {
-	s := &Store{}
+	s := &Store{cfg: Config{Logger: slog.New(slog.DiscardHandler)}}
 	s.client = s3.New(s3.Options{
 		Region: "us-east-1", BaseEndpoint: aws.String("http://store"), UsePathStyle: true, Retryer: aws.NopRetryer{},
 		Credentials:                credentials.NewStaticCredentialsProvider("id", "secret", ""),
@@ -88,10 +89,15 @@ func TestUnansweredWriteExcludesClashingKeys(t *testing.T) {
 				<-r.Context().Done()
 				return nil, r.Context().Err()
 			})
+			var log strings.Builder
+			s.cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 			impatient, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			if c.write(impatient, s) == nil {
 				t.Fatalf("%s succeeded", name)
+			}
+			if warned := strings.Contains(log.String(), "bucket=bucket key=a "); warned != (c.want != nil) {
+				t.Errorf("%s: the log is %q", name, &log)
 			}
 			for _, wait := range []time.Duration{0, unansweredWriteTime - time.Second} {
 				time.Sleep(wait)
