@@ -84,6 +84,64 @@ func (MirrorState) EnumDescriptor() ([]byte, []int) {
 	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{0}
 }
 
+type CheckMirrorResponse_Result int32
+
+const (
+	CheckMirrorResponse_RESULT_UNSPECIFIED CheckMirrorResponse_Result = 0
+	CheckMirrorResponse_RESULT_PASSED      CheckMirrorResponse_Result = 1
+	// The mirror would work, but the operator should read the detail.
+	CheckMirrorResponse_RESULT_WARNING CheckMirrorResponse_Result = 2
+	// The mirror would fail, or its copy would be wrong.
+	CheckMirrorResponse_RESULT_FAILED CheckMirrorResponse_Result = 3
+	// The source gave no occasion for the test.
+	CheckMirrorResponse_RESULT_UNTESTED CheckMirrorResponse_Result = 4
+)
+
+// Enum value maps for CheckMirrorResponse_Result.
+var (
+	CheckMirrorResponse_Result_name = map[int32]string{
+		0: "RESULT_UNSPECIFIED",
+		1: "RESULT_PASSED",
+		2: "RESULT_WARNING",
+		3: "RESULT_FAILED",
+		4: "RESULT_UNTESTED",
+	}
+	CheckMirrorResponse_Result_value = map[string]int32{
+		"RESULT_UNSPECIFIED": 0,
+		"RESULT_PASSED":      1,
+		"RESULT_WARNING":     2,
+		"RESULT_FAILED":      3,
+		"RESULT_UNTESTED":    4,
+	}
+)
+
+func (x CheckMirrorResponse_Result) Enum() *CheckMirrorResponse_Result {
+	p := new(CheckMirrorResponse_Result)
+	*p = x
+	return p
+}
+
+func (x CheckMirrorResponse_Result) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (CheckMirrorResponse_Result) Descriptor() protoreflect.EnumDescriptor {
+	return file_runnel_v1_mirror_proto_enumTypes[1].Descriptor()
+}
+
+func (CheckMirrorResponse_Result) Type() protoreflect.EnumType {
+	return &file_runnel_v1_mirror_proto_enumTypes[1]
+}
+
+func (x CheckMirrorResponse_Result) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use CheckMirrorResponse_Result.Descriptor instead.
+func (CheckMirrorResponse_Result) EnumDescriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{13, 0}
+}
+
 // MirrorSpec is what an operator chooses. It holds no credentials.
 type MirrorSpec struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1132,6 +1190,137 @@ func (x *CreateMirrorResponse) GetWarnings() []string {
 	return nil
 }
 
+type CheckMirrorRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Spec          *MirrorSpec            `protobuf:"bytes,1,opt,name=spec,proto3" json:"spec,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckMirrorRequest) Reset() {
+	*x = CheckMirrorRequest{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckMirrorRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckMirrorRequest) ProtoMessage() {}
+
+func (x *CheckMirrorRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckMirrorRequest.ProtoReflect.Descriptor instead.
+func (*CheckMirrorRequest) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *CheckMirrorRequest) GetSpec() *MirrorSpec {
+	if x != nil {
+		return x.Spec
+	}
+	return nil
+}
+
+// CheckMirrorResponse is one finding.
+type CheckMirrorResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What was tested, as a short name that stays the same.
+	Check string `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"`
+	// The stream or lease table. Empty for the whole source.
+	Subject       string                        `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
+	Result        CheckMirrorResponse_Result    `protobuf:"varint,3,opt,name=result,proto3,enum=runnel.v1.CheckMirrorResponse_Result" json:"result,omitempty"`
+	Detail        string                        `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"`
+	Remedy        string                        `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	Estimate      *CheckMirrorResponse_Estimate `protobuf:"bytes,6,opt,name=estimate,proto3" json:"estimate,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckMirrorResponse) Reset() {
+	*x = CheckMirrorResponse{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckMirrorResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckMirrorResponse) ProtoMessage() {}
+
+func (x *CheckMirrorResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckMirrorResponse.ProtoReflect.Descriptor instead.
+func (*CheckMirrorResponse) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *CheckMirrorResponse) GetCheck() string {
+	if x != nil {
+		return x.Check
+	}
+	return ""
+}
+
+func (x *CheckMirrorResponse) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *CheckMirrorResponse) GetResult() CheckMirrorResponse_Result {
+	if x != nil {
+		return x.Result
+	}
+	return CheckMirrorResponse_RESULT_UNSPECIFIED
+}
+
+func (x *CheckMirrorResponse) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+func (x *CheckMirrorResponse) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *CheckMirrorResponse) GetEstimate() *CheckMirrorResponse_Estimate {
+	if x != nil {
+		return x.Estimate
+	}
+	return nil
+}
+
 type GetMirrorRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1145,7 +1334,7 @@ type GetMirrorRequest struct {
 
 func (x *GetMirrorRequest) Reset() {
 	*x = GetMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[12]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1157,7 +1346,7 @@ func (x *GetMirrorRequest) String() string {
 func (*GetMirrorRequest) ProtoMessage() {}
 
 func (x *GetMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[12]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1170,7 +1359,7 @@ func (x *GetMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetMirrorRequest.ProtoReflect.Descriptor instead.
 func (*GetMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{12}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GetMirrorRequest) GetName() string {
@@ -1203,7 +1392,7 @@ type GetMirrorResponse struct {
 
 func (x *GetMirrorResponse) Reset() {
 	*x = GetMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[13]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1215,7 +1404,7 @@ func (x *GetMirrorResponse) String() string {
 func (*GetMirrorResponse) ProtoMessage() {}
 
 func (x *GetMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[13]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1228,7 +1417,7 @@ func (x *GetMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetMirrorResponse.ProtoReflect.Descriptor instead.
 func (*GetMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{13}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *GetMirrorResponse) GetMirror() *Mirror {
@@ -1246,7 +1435,7 @@ type ListMirrorsRequest struct {
 
 func (x *ListMirrorsRequest) Reset() {
 	*x = ListMirrorsRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[14]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1258,7 +1447,7 @@ func (x *ListMirrorsRequest) String() string {
 func (*ListMirrorsRequest) ProtoMessage() {}
 
 func (x *ListMirrorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[14]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1271,7 +1460,7 @@ func (x *ListMirrorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMirrorsRequest.ProtoReflect.Descriptor instead.
 func (*ListMirrorsRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{14}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{16}
 }
 
 type ListMirrorsResponse struct {
@@ -1283,7 +1472,7 @@ type ListMirrorsResponse struct {
 
 func (x *ListMirrorsResponse) Reset() {
 	*x = ListMirrorsResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[15]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1295,7 +1484,7 @@ func (x *ListMirrorsResponse) String() string {
 func (*ListMirrorsResponse) ProtoMessage() {}
 
 func (x *ListMirrorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[15]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1308,7 +1497,7 @@ func (x *ListMirrorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMirrorsResponse.ProtoReflect.Descriptor instead.
 func (*ListMirrorsResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{15}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListMirrorsResponse) GetMirrors() []*Mirror {
@@ -1335,7 +1524,7 @@ type UpdateMirrorRequest struct {
 
 func (x *UpdateMirrorRequest) Reset() {
 	*x = UpdateMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[16]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1347,7 +1536,7 @@ func (x *UpdateMirrorRequest) String() string {
 func (*UpdateMirrorRequest) ProtoMessage() {}
 
 func (x *UpdateMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[16]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1360,7 +1549,7 @@ func (x *UpdateMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMirrorRequest.ProtoReflect.Descriptor instead.
 func (*UpdateMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{16}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UpdateMirrorRequest) GetName() string {
@@ -1420,7 +1609,7 @@ type UpdateMirrorResponse struct {
 
 func (x *UpdateMirrorResponse) Reset() {
 	*x = UpdateMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[17]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1432,7 +1621,7 @@ func (x *UpdateMirrorResponse) String() string {
 func (*UpdateMirrorResponse) ProtoMessage() {}
 
 func (x *UpdateMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[17]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1445,7 +1634,7 @@ func (x *UpdateMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMirrorResponse.ProtoReflect.Descriptor instead.
 func (*UpdateMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{17}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{19}
 }
 
 type PauseMirrorRequest struct {
@@ -1457,7 +1646,7 @@ type PauseMirrorRequest struct {
 
 func (x *PauseMirrorRequest) Reset() {
 	*x = PauseMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[18]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1469,7 +1658,7 @@ func (x *PauseMirrorRequest) String() string {
 func (*PauseMirrorRequest) ProtoMessage() {}
 
 func (x *PauseMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[18]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1482,7 +1671,7 @@ func (x *PauseMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseMirrorRequest.ProtoReflect.Descriptor instead.
 func (*PauseMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{18}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PauseMirrorRequest) GetName() string {
@@ -1500,7 +1689,7 @@ type PauseMirrorResponse struct {
 
 func (x *PauseMirrorResponse) Reset() {
 	*x = PauseMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[19]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1512,7 +1701,7 @@ func (x *PauseMirrorResponse) String() string {
 func (*PauseMirrorResponse) ProtoMessage() {}
 
 func (x *PauseMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[19]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1525,7 +1714,7 @@ func (x *PauseMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseMirrorResponse.ProtoReflect.Descriptor instead.
 func (*PauseMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{19}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{21}
 }
 
 type ResumeMirrorRequest struct {
@@ -1537,7 +1726,7 @@ type ResumeMirrorRequest struct {
 
 func (x *ResumeMirrorRequest) Reset() {
 	*x = ResumeMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[20]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1549,7 +1738,7 @@ func (x *ResumeMirrorRequest) String() string {
 func (*ResumeMirrorRequest) ProtoMessage() {}
 
 func (x *ResumeMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[20]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1562,7 +1751,7 @@ func (x *ResumeMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeMirrorRequest.ProtoReflect.Descriptor instead.
 func (*ResumeMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{20}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ResumeMirrorRequest) GetName() string {
@@ -1580,7 +1769,7 @@ type ResumeMirrorResponse struct {
 
 func (x *ResumeMirrorResponse) Reset() {
 	*x = ResumeMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[21]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1592,7 +1781,7 @@ func (x *ResumeMirrorResponse) String() string {
 func (*ResumeMirrorResponse) ProtoMessage() {}
 
 func (x *ResumeMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[21]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1605,7 +1794,7 @@ func (x *ResumeMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeMirrorResponse.ProtoReflect.Descriptor instead.
 func (*ResumeMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{21}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{23}
 }
 
 type DeleteMirrorRequest struct {
@@ -1617,7 +1806,7 @@ type DeleteMirrorRequest struct {
 
 func (x *DeleteMirrorRequest) Reset() {
 	*x = DeleteMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[22]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1629,7 +1818,7 @@ func (x *DeleteMirrorRequest) String() string {
 func (*DeleteMirrorRequest) ProtoMessage() {}
 
 func (x *DeleteMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[22]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1642,7 +1831,7 @@ func (x *DeleteMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMirrorRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{22}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DeleteMirrorRequest) GetName() string {
@@ -1662,7 +1851,7 @@ type DeleteMirrorResponse struct {
 
 func (x *DeleteMirrorResponse) Reset() {
 	*x = DeleteMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[23]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1674,7 +1863,7 @@ func (x *DeleteMirrorResponse) String() string {
 func (*DeleteMirrorResponse) ProtoMessage() {}
 
 func (x *DeleteMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[23]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1687,7 +1876,7 @@ func (x *DeleteMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMirrorResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{23}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeleteMirrorResponse) GetWarnings() []string {
@@ -1706,7 +1895,7 @@ type AcknowledgeMirrorGapsRequest struct {
 
 func (x *AcknowledgeMirrorGapsRequest) Reset() {
 	*x = AcknowledgeMirrorGapsRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[24]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1718,7 +1907,7 @@ func (x *AcknowledgeMirrorGapsRequest) String() string {
 func (*AcknowledgeMirrorGapsRequest) ProtoMessage() {}
 
 func (x *AcknowledgeMirrorGapsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[24]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1731,7 +1920,7 @@ func (x *AcknowledgeMirrorGapsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeMirrorGapsRequest.ProtoReflect.Descriptor instead.
 func (*AcknowledgeMirrorGapsRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{24}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AcknowledgeMirrorGapsRequest) GetName() string {
@@ -1750,7 +1939,7 @@ type AcknowledgeMirrorGapsResponse struct {
 
 func (x *AcknowledgeMirrorGapsResponse) Reset() {
 	*x = AcknowledgeMirrorGapsResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[25]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1762,7 +1951,7 @@ func (x *AcknowledgeMirrorGapsResponse) String() string {
 func (*AcknowledgeMirrorGapsResponse) ProtoMessage() {}
 
 func (x *AcknowledgeMirrorGapsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[25]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1775,7 +1964,7 @@ func (x *AcknowledgeMirrorGapsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeMirrorGapsResponse.ProtoReflect.Descriptor instead.
 func (*AcknowledgeMirrorGapsResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{25}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AcknowledgeMirrorGapsResponse) GetGaps() uint32 {
@@ -1796,7 +1985,7 @@ type VerifyMirrorRequest struct {
 
 func (x *VerifyMirrorRequest) Reset() {
 	*x = VerifyMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[26]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1808,7 +1997,7 @@ func (x *VerifyMirrorRequest) String() string {
 func (*VerifyMirrorRequest) ProtoMessage() {}
 
 func (x *VerifyMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[26]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1821,7 +2010,7 @@ func (x *VerifyMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyMirrorRequest.ProtoReflect.Descriptor instead.
 func (*VerifyMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{26}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *VerifyMirrorRequest) GetName() string {
@@ -1850,14 +2039,19 @@ type VerifyMirrorResponse struct {
 	// The records that have expired on one side, and were not compared.
 	Expired uint64 `protobuf:"varint,6,opt,name=expired,proto3" json:"expired,omitempty"`
 	// Empty if both sides are equal.
-	Problem       string `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Problem string `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"`
+	// If set, the response is about the checkpoints of this consumer or lease table, and not about a shard.
+	Consumer string `protobuf:"bytes,8,opt,name=consumer,proto3" json:"consumer,omitempty"`
+	// How many of them resolve in the copy, and how many wait for records that are not copied yet.
+	Checkpoints        uint32 `protobuf:"varint,9,opt,name=checkpoints,proto3" json:"checkpoints,omitempty"`
+	PendingCheckpoints uint32 `protobuf:"varint,10,opt,name=pending_checkpoints,json=pendingCheckpoints,proto3" json:"pending_checkpoints,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *VerifyMirrorResponse) Reset() {
 	*x = VerifyMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[27]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1869,7 +2063,7 @@ func (x *VerifyMirrorResponse) String() string {
 func (*VerifyMirrorResponse) ProtoMessage() {}
 
 func (x *VerifyMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[27]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1882,7 +2076,7 @@ func (x *VerifyMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyMirrorResponse.ProtoReflect.Descriptor instead.
 func (*VerifyMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{27}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *VerifyMirrorResponse) GetStream() string {
@@ -1934,6 +2128,27 @@ func (x *VerifyMirrorResponse) GetProblem() string {
 	return ""
 }
 
+func (x *VerifyMirrorResponse) GetConsumer() string {
+	if x != nil {
+		return x.Consumer
+	}
+	return ""
+}
+
+func (x *VerifyMirrorResponse) GetCheckpoints() uint32 {
+	if x != nil {
+		return x.Checkpoints
+	}
+	return 0
+}
+
+func (x *VerifyMirrorResponse) GetPendingCheckpoints() uint32 {
+	if x != nil {
+		return x.PendingCheckpoints
+	}
+	return 0
+}
+
 type PromoteMirrorRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1947,7 +2162,7 @@ type PromoteMirrorRequest struct {
 
 func (x *PromoteMirrorRequest) Reset() {
 	*x = PromoteMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[28]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1959,7 +2174,7 @@ func (x *PromoteMirrorRequest) String() string {
 func (*PromoteMirrorRequest) ProtoMessage() {}
 
 func (x *PromoteMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[28]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1972,7 +2187,7 @@ func (x *PromoteMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMirrorRequest.ProtoReflect.Descriptor instead.
 func (*PromoteMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{28}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PromoteMirrorRequest) GetName() string {
@@ -2004,7 +2219,7 @@ type PromoteMirrorResponse struct {
 
 func (x *PromoteMirrorResponse) Reset() {
 	*x = PromoteMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[29]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2016,7 +2231,7 @@ func (x *PromoteMirrorResponse) String() string {
 func (*PromoteMirrorResponse) ProtoMessage() {}
 
 func (x *PromoteMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[29]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2029,7 +2244,7 @@ func (x *PromoteMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMirrorResponse.ProtoReflect.Descriptor instead.
 func (*PromoteMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{29}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{31}
 }
 
 type AbortMirrorPromotionRequest struct {
@@ -2041,7 +2256,7 @@ type AbortMirrorPromotionRequest struct {
 
 func (x *AbortMirrorPromotionRequest) Reset() {
 	*x = AbortMirrorPromotionRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[30]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2053,7 +2268,7 @@ func (x *AbortMirrorPromotionRequest) String() string {
 func (*AbortMirrorPromotionRequest) ProtoMessage() {}
 
 func (x *AbortMirrorPromotionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[30]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2066,7 +2281,7 @@ func (x *AbortMirrorPromotionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortMirrorPromotionRequest.ProtoReflect.Descriptor instead.
 func (*AbortMirrorPromotionRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{30}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AbortMirrorPromotionRequest) GetName() string {
@@ -2084,7 +2299,7 @@ type AbortMirrorPromotionResponse struct {
 
 func (x *AbortMirrorPromotionResponse) Reset() {
 	*x = AbortMirrorPromotionResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[31]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2096,7 +2311,7 @@ func (x *AbortMirrorPromotionResponse) String() string {
 func (*AbortMirrorPromotionResponse) ProtoMessage() {}
 
 func (x *AbortMirrorPromotionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[31]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2109,7 +2324,7 @@ func (x *AbortMirrorPromotionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortMirrorPromotionResponse.ProtoReflect.Descriptor instead.
 func (*AbortMirrorPromotionResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{31}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{33}
 }
 
 type AllowStreamWritesRequest struct {
@@ -2122,7 +2337,7 @@ type AllowStreamWritesRequest struct {
 
 func (x *AllowStreamWritesRequest) Reset() {
 	*x = AllowStreamWritesRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[32]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2134,7 +2349,7 @@ func (x *AllowStreamWritesRequest) String() string {
 func (*AllowStreamWritesRequest) ProtoMessage() {}
 
 func (x *AllowStreamWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[32]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2147,7 +2362,7 @@ func (x *AllowStreamWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowStreamWritesRequest.ProtoReflect.Descriptor instead.
 func (*AllowStreamWritesRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{32}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AllowStreamWritesRequest) GetStream() string {
@@ -2165,7 +2380,7 @@ type AllowStreamWritesResponse struct {
 
 func (x *AllowStreamWritesResponse) Reset() {
 	*x = AllowStreamWritesResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[33]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2177,7 +2392,7 @@ func (x *AllowStreamWritesResponse) String() string {
 func (*AllowStreamWritesResponse) ProtoMessage() {}
 
 func (x *AllowStreamWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[33]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2190,7 +2405,7 @@ func (x *AllowStreamWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowStreamWritesResponse.ProtoReflect.Descriptor instead.
 func (*AllowStreamWritesResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{33}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{35}
 }
 
 type ReverseMirrorRequest struct {
@@ -2208,7 +2423,7 @@ type ReverseMirrorRequest struct {
 
 func (x *ReverseMirrorRequest) Reset() {
 	*x = ReverseMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[34]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2220,7 +2435,7 @@ func (x *ReverseMirrorRequest) String() string {
 func (*ReverseMirrorRequest) ProtoMessage() {}
 
 func (x *ReverseMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[34]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2233,7 +2448,7 @@ func (x *ReverseMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReverseMirrorRequest.ProtoReflect.Descriptor instead.
 func (*ReverseMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{34}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ReverseMirrorRequest) GetName() string {
@@ -2266,18 +2481,24 @@ func (x *ReverseMirrorRequest) GetExportClearText() bool {
 
 // ReverseMirrorResponse describes the export of one stream.
 type ReverseMirrorResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Stream        string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
-	Records       uint64                 `protobuf:"varint,2,opt,name=records,proto3" json:"records,omitempty"`
-	Bytes         uint64                 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	Location      string                 `protobuf:"bytes,4,opt,name=location,proto3" json:"location,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Stream   string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	Records  uint64                 `protobuf:"varint,2,opt,name=records,proto3" json:"records,omitempty"`
+	Bytes    uint64                 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Location string                 `protobuf:"bytes,4,opt,name=location,proto3" json:"location,omitempty"`
+	// The stream keeps its records, and only later ones are copied.
+	Kept bool `protobuf:"varint,5,opt,name=kept,proto3" json:"kept,omitempty"`
+	// Otherwise, why it was deleted. Empty if this cluster did not have it.
+	ReplacedBecause string `protobuf:"bytes,6,opt,name=replaced_because,json=replacedBecause,proto3" json:"replaced_because,omitempty"`
+	// Set in a last response without a stream.
+	Warnings      []string `protobuf:"bytes,7,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReverseMirrorResponse) Reset() {
 	*x = ReverseMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[35]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2289,7 +2510,7 @@ func (x *ReverseMirrorResponse) String() string {
 func (*ReverseMirrorResponse) ProtoMessage() {}
 
 func (x *ReverseMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[35]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2302,7 +2523,7 @@ func (x *ReverseMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReverseMirrorResponse.ProtoReflect.Descriptor instead.
 func (*ReverseMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{35}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReverseMirrorResponse) GetStream() string {
@@ -2333,6 +2554,27 @@ func (x *ReverseMirrorResponse) GetLocation() string {
 	return ""
 }
 
+func (x *ReverseMirrorResponse) GetKept() bool {
+	if x != nil {
+		return x.Kept
+	}
+	return false
+}
+
+func (x *ReverseMirrorResponse) GetReplacedBecause() string {
+	if x != nil {
+		return x.ReplacedBecause
+	}
+	return ""
+}
+
+func (x *ReverseMirrorResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
 type CopyMirrorLeasesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2342,7 +2584,7 @@ type CopyMirrorLeasesRequest struct {
 
 func (x *CopyMirrorLeasesRequest) Reset() {
 	*x = CopyMirrorLeasesRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[36]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2354,7 +2596,7 @@ func (x *CopyMirrorLeasesRequest) String() string {
 func (*CopyMirrorLeasesRequest) ProtoMessage() {}
 
 func (x *CopyMirrorLeasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[36]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2367,7 +2609,7 @@ func (x *CopyMirrorLeasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyMirrorLeasesRequest.ProtoReflect.Descriptor instead.
 func (*CopyMirrorLeasesRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{36}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CopyMirrorLeasesRequest) GetName() string {
@@ -2386,7 +2628,7 @@ type CopyMirrorLeasesResponse struct {
 
 func (x *CopyMirrorLeasesResponse) Reset() {
 	*x = CopyMirrorLeasesResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[37]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2398,7 +2640,7 @@ func (x *CopyMirrorLeasesResponse) String() string {
 func (*CopyMirrorLeasesResponse) ProtoMessage() {}
 
 func (x *CopyMirrorLeasesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[37]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2411,7 +2653,7 @@ func (x *CopyMirrorLeasesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyMirrorLeasesResponse.ProtoReflect.Descriptor instead.
 func (*CopyMirrorLeasesResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{37}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CopyMirrorLeasesResponse) GetTables() []*MirrorLeaseTable {
@@ -2419,6 +2661,78 @@ func (x *CopyMirrorLeasesResponse) GetTables() []*MirrorLeaseTable {
 		return x.Tables
 	}
 	return nil
+}
+
+// Estimate is the cost of copying what the source has now.
+type CheckMirrorResponse_Estimate struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Records uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`
+	// Of keys and data.
+	Bytes uint64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// Of all replicas together.
+	DiskBytes uint64 `protobuf:"varint,3,opt,name=disk_bytes,json=diskBytes,proto3" json:"disk_bytes,omitempty"`
+	// Until the copy has caught up; -1 if it never would.
+	DurationMs    int64 `protobuf:"varint,4,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckMirrorResponse_Estimate) Reset() {
+	*x = CheckMirrorResponse_Estimate{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckMirrorResponse_Estimate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckMirrorResponse_Estimate) ProtoMessage() {}
+
+func (x *CheckMirrorResponse_Estimate) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckMirrorResponse_Estimate.ProtoReflect.Descriptor instead.
+func (*CheckMirrorResponse_Estimate) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{13, 0}
+}
+
+func (x *CheckMirrorResponse_Estimate) GetRecords() uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return 0
+}
+
+func (x *CheckMirrorResponse_Estimate) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *CheckMirrorResponse_Estimate) GetDiskBytes() uint64 {
+	if x != nil {
+		return x.DiskBytes
+	}
+	return 0
+}
+
+func (x *CheckMirrorResponse_Estimate) GetDurationMs() int64 {
+	if x != nil {
+		return x.DurationMs
+	}
+	return 0
 }
 
 type VerifyMirrorResponse_Sum struct {
@@ -2432,7 +2746,7 @@ type VerifyMirrorResponse_Sum struct {
 
 func (x *VerifyMirrorResponse_Sum) Reset() {
 	*x = VerifyMirrorResponse_Sum{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[38]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2444,7 +2758,7 @@ func (x *VerifyMirrorResponse_Sum) String() string {
 func (*VerifyMirrorResponse_Sum) ProtoMessage() {}
 
 func (x *VerifyMirrorResponse_Sum) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[38]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2457,7 +2771,7 @@ func (x *VerifyMirrorResponse_Sum) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyMirrorResponse_Sum.ProtoReflect.Descriptor instead.
 func (*VerifyMirrorResponse_Sum) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{27, 0}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{29, 0}
 }
 
 func (x *VerifyMirrorResponse_Sum) GetRecords() uint64 {
@@ -2582,7 +2896,29 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x04spec\x18\x02 \x01(\v2\x15.runnel.v1.MirrorSpecR\x04spec\"]\n" +
 	"\x14CreateMirrorResponse\x12)\n" +
 	"\x06mirror\x18\x01 \x01(\v2\x11.runnel.v1.MirrorR\x06mirror\x12\x1a\n" +
-	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"V\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"?\n" +
+	"\x12CheckMirrorRequest\x12)\n" +
+	"\x04spec\x18\x01 \x01(\v2\x15.runnel.v1.MirrorSpecR\x04spec\"\xe6\x03\n" +
+	"\x13CheckMirrorResponse\x12\x14\n" +
+	"\x05check\x18\x01 \x01(\tR\x05check\x12\x18\n" +
+	"\asubject\x18\x02 \x01(\tR\asubject\x12=\n" +
+	"\x06result\x18\x03 \x01(\x0e2%.runnel.v1.CheckMirrorResponse.ResultR\x06result\x12\x16\n" +
+	"\x06detail\x18\x04 \x01(\tR\x06detail\x12\x16\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12C\n" +
+	"\bestimate\x18\x06 \x01(\v2'.runnel.v1.CheckMirrorResponse.EstimateR\bestimate\x1az\n" +
+	"\bEstimate\x12\x18\n" +
+	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1d\n" +
+	"\n" +
+	"disk_bytes\x18\x03 \x01(\x04R\tdiskBytes\x12\x1f\n" +
+	"\vduration_ms\x18\x04 \x01(\x03R\n" +
+	"durationMs\"o\n" +
+	"\x06Result\x12\x16\n" +
+	"\x12RESULT_UNSPECIFIED\x10\x00\x12\x11\n" +
+	"\rRESULT_PASSED\x10\x01\x12\x12\n" +
+	"\x0eRESULT_WARNING\x10\x02\x12\x11\n" +
+	"\rRESULT_FAILED\x10\x03\x12\x13\n" +
+	"\x0fRESULT_UNTESTED\x10\x04\"V\n" +
 	"\x10GetMirrorRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06shards\x18\x02 \x01(\bR\x06shards\x12\x16\n" +
@@ -2625,7 +2961,7 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x04gaps\x18\x01 \x01(\rR\x04gaps\"A\n" +
 	"\x13VerifyMirrorRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06stream\x18\x02 \x01(\tR\x06stream\"\xe0\x02\n" +
+	"\x06stream\x18\x02 \x01(\tR\x06stream\"\xcf\x03\n" +
 	"\x14VerifyMirrorResponse\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x19\n" +
 	"\bshard_id\x18\x02 \x01(\tR\ashardId\x12;\n" +
@@ -2633,7 +2969,11 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x04copy\x18\x04 \x01(\v2#.runnel.v1.VerifyMirrorResponse.SumR\x04copy\x12\x18\n" +
 	"\apending\x18\x05 \x01(\bR\apending\x12\x18\n" +
 	"\aexpired\x18\x06 \x01(\x04R\aexpired\x12\x18\n" +
-	"\aproblem\x18\a \x01(\tR\aproblem\x1aQ\n" +
+	"\aproblem\x18\a \x01(\tR\aproblem\x12\x1a\n" +
+	"\bconsumer\x18\b \x01(\tR\bconsumer\x12 \n" +
+	"\vcheckpoints\x18\t \x01(\rR\vcheckpoints\x12/\n" +
+	"\x13pending_checkpoints\x18\n" +
+	" \x01(\rR\x12pendingCheckpoints\x1aQ\n" +
 	"\x03Sum\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1a\n" +
@@ -2653,12 +2993,15 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x04spec\x18\x02 \x01(\v2\x15.runnel.v1.MirrorSpecR\x04spec\x12\x16\n" +
 	"\x06export\x18\x03 \x01(\tR\x06export\x12*\n" +
-	"\x11export_clear_text\x18\x04 \x01(\bR\x0fexportClearText\"{\n" +
+	"\x11export_clear_text\x18\x04 \x01(\bR\x0fexportClearText\"\xd6\x01\n" +
 	"\x15ReverseMirrorResponse\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x14\n" +
 	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\x12\x1a\n" +
-	"\blocation\x18\x04 \x01(\tR\blocation\"-\n" +
+	"\blocation\x18\x04 \x01(\tR\blocation\x12\x12\n" +
+	"\x04kept\x18\x05 \x01(\bR\x04kept\x12)\n" +
+	"\x10replaced_because\x18\x06 \x01(\tR\x0freplacedBecause\x12\x1a\n" +
+	"\bwarnings\x18\a \x03(\tR\bwarnings\"-\n" +
 	"\x17CopyMirrorLeasesRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"O\n" +
 	"\x18CopyMirrorLeasesResponse\x123\n" +
@@ -2670,9 +3013,11 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x14MIRROR_STATE_STOPPED\x10\x03\x12\x1a\n" +
 	"\x16MIRROR_STATE_PROMOTING\x10\x04\x12\x19\n" +
 	"\x15MIRROR_STATE_ABORTING\x10\x05\x12\x19\n" +
-	"\x15MIRROR_STATE_PROMOTED\x10\x062\xc6\t\n" +
+	"\x15MIRROR_STATE_PROMOTED\x10\x062\x96\n" +
+	"\n" +
 	"\rMirrorService\x12O\n" +
-	"\fCreateMirror\x12\x1e.runnel.v1.CreateMirrorRequest\x1a\x1f.runnel.v1.CreateMirrorResponse\x12F\n" +
+	"\fCreateMirror\x12\x1e.runnel.v1.CreateMirrorRequest\x1a\x1f.runnel.v1.CreateMirrorResponse\x12N\n" +
+	"\vCheckMirror\x12\x1d.runnel.v1.CheckMirrorRequest\x1a\x1e.runnel.v1.CheckMirrorResponse0\x01\x12F\n" +
 	"\tGetMirror\x12\x1b.runnel.v1.GetMirrorRequest\x1a\x1c.runnel.v1.GetMirrorResponse\x12L\n" +
 	"\vListMirrors\x12\x1d.runnel.v1.ListMirrorsRequest\x1a\x1e.runnel.v1.ListMirrorsResponse\x12O\n" +
 	"\fUpdateMirror\x12\x1e.runnel.v1.UpdateMirrorRequest\x1a\x1f.runnel.v1.UpdateMirrorResponse\x12L\n" +
@@ -2701,109 +3046,118 @@ func file_runnel_v1_mirror_proto_rawDescGZIP() []byte {
 	return file_runnel_v1_mirror_proto_rawDescData
 }
 
-var file_runnel_v1_mirror_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_runnel_v1_mirror_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_runnel_v1_mirror_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_runnel_v1_mirror_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_runnel_v1_mirror_proto_goTypes = []any{
 	(MirrorState)(0),                      // 0: runnel.v1.MirrorState
-	(*MirrorSpec)(nil),                    // 1: runnel.v1.MirrorSpec
-	(*Mirror)(nil),                        // 2: runnel.v1.Mirror
-	(*MirrorProgress)(nil),                // 3: runnel.v1.MirrorProgress
-	(*MirrorStream)(nil),                  // 4: runnel.v1.MirrorStream
-	(*MirrorShard)(nil),                   // 5: runnel.v1.MirrorShard
-	(*MirrorPlace)(nil),                   // 6: runnel.v1.MirrorPlace
-	(*MirrorGap)(nil),                     // 7: runnel.v1.MirrorGap
-	(*MirrorItem)(nil),                    // 8: runnel.v1.MirrorItem
-	(*MirrorLeaseTable)(nil),              // 9: runnel.v1.MirrorLeaseTable
-	(*MirrorPromotion)(nil),               // 10: runnel.v1.MirrorPromotion
-	(*CreateMirrorRequest)(nil),           // 11: runnel.v1.CreateMirrorRequest
-	(*CreateMirrorResponse)(nil),          // 12: runnel.v1.CreateMirrorResponse
-	(*GetMirrorRequest)(nil),              // 13: runnel.v1.GetMirrorRequest
-	(*GetMirrorResponse)(nil),             // 14: runnel.v1.GetMirrorResponse
-	(*ListMirrorsRequest)(nil),            // 15: runnel.v1.ListMirrorsRequest
-	(*ListMirrorsResponse)(nil),           // 16: runnel.v1.ListMirrorsResponse
-	(*UpdateMirrorRequest)(nil),           // 17: runnel.v1.UpdateMirrorRequest
-	(*UpdateMirrorResponse)(nil),          // 18: runnel.v1.UpdateMirrorResponse
-	(*PauseMirrorRequest)(nil),            // 19: runnel.v1.PauseMirrorRequest
-	(*PauseMirrorResponse)(nil),           // 20: runnel.v1.PauseMirrorResponse
-	(*ResumeMirrorRequest)(nil),           // 21: runnel.v1.ResumeMirrorRequest
-	(*ResumeMirrorResponse)(nil),          // 22: runnel.v1.ResumeMirrorResponse
-	(*DeleteMirrorRequest)(nil),           // 23: runnel.v1.DeleteMirrorRequest
-	(*DeleteMirrorResponse)(nil),          // 24: runnel.v1.DeleteMirrorResponse
-	(*AcknowledgeMirrorGapsRequest)(nil),  // 25: runnel.v1.AcknowledgeMirrorGapsRequest
-	(*AcknowledgeMirrorGapsResponse)(nil), // 26: runnel.v1.AcknowledgeMirrorGapsResponse
-	(*VerifyMirrorRequest)(nil),           // 27: runnel.v1.VerifyMirrorRequest
-	(*VerifyMirrorResponse)(nil),          // 28: runnel.v1.VerifyMirrorResponse
-	(*PromoteMirrorRequest)(nil),          // 29: runnel.v1.PromoteMirrorRequest
-	(*PromoteMirrorResponse)(nil),         // 30: runnel.v1.PromoteMirrorResponse
-	(*AbortMirrorPromotionRequest)(nil),   // 31: runnel.v1.AbortMirrorPromotionRequest
-	(*AbortMirrorPromotionResponse)(nil),  // 32: runnel.v1.AbortMirrorPromotionResponse
-	(*AllowStreamWritesRequest)(nil),      // 33: runnel.v1.AllowStreamWritesRequest
-	(*AllowStreamWritesResponse)(nil),     // 34: runnel.v1.AllowStreamWritesResponse
-	(*ReverseMirrorRequest)(nil),          // 35: runnel.v1.ReverseMirrorRequest
-	(*ReverseMirrorResponse)(nil),         // 36: runnel.v1.ReverseMirrorResponse
-	(*CopyMirrorLeasesRequest)(nil),       // 37: runnel.v1.CopyMirrorLeasesRequest
-	(*CopyMirrorLeasesResponse)(nil),      // 38: runnel.v1.CopyMirrorLeasesResponse
-	(*VerifyMirrorResponse_Sum)(nil),      // 39: runnel.v1.VerifyMirrorResponse.Sum
+	(CheckMirrorResponse_Result)(0),       // 1: runnel.v1.CheckMirrorResponse.Result
+	(*MirrorSpec)(nil),                    // 2: runnel.v1.MirrorSpec
+	(*Mirror)(nil),                        // 3: runnel.v1.Mirror
+	(*MirrorProgress)(nil),                // 4: runnel.v1.MirrorProgress
+	(*MirrorStream)(nil),                  // 5: runnel.v1.MirrorStream
+	(*MirrorShard)(nil),                   // 6: runnel.v1.MirrorShard
+	(*MirrorPlace)(nil),                   // 7: runnel.v1.MirrorPlace
+	(*MirrorGap)(nil),                     // 8: runnel.v1.MirrorGap
+	(*MirrorItem)(nil),                    // 9: runnel.v1.MirrorItem
+	(*MirrorLeaseTable)(nil),              // 10: runnel.v1.MirrorLeaseTable
+	(*MirrorPromotion)(nil),               // 11: runnel.v1.MirrorPromotion
+	(*CreateMirrorRequest)(nil),           // 12: runnel.v1.CreateMirrorRequest
+	(*CreateMirrorResponse)(nil),          // 13: runnel.v1.CreateMirrorResponse
+	(*CheckMirrorRequest)(nil),            // 14: runnel.v1.CheckMirrorRequest
+	(*CheckMirrorResponse)(nil),           // 15: runnel.v1.CheckMirrorResponse
+	(*GetMirrorRequest)(nil),              // 16: runnel.v1.GetMirrorRequest
+	(*GetMirrorResponse)(nil),             // 17: runnel.v1.GetMirrorResponse
+	(*ListMirrorsRequest)(nil),            // 18: runnel.v1.ListMirrorsRequest
+	(*ListMirrorsResponse)(nil),           // 19: runnel.v1.ListMirrorsResponse
+	(*UpdateMirrorRequest)(nil),           // 20: runnel.v1.UpdateMirrorRequest
+	(*UpdateMirrorResponse)(nil),          // 21: runnel.v1.UpdateMirrorResponse
+	(*PauseMirrorRequest)(nil),            // 22: runnel.v1.PauseMirrorRequest
+	(*PauseMirrorResponse)(nil),           // 23: runnel.v1.PauseMirrorResponse
+	(*ResumeMirrorRequest)(nil),           // 24: runnel.v1.ResumeMirrorRequest
+	(*ResumeMirrorResponse)(nil),          // 25: runnel.v1.ResumeMirrorResponse
+	(*DeleteMirrorRequest)(nil),           // 26: runnel.v1.DeleteMirrorRequest
+	(*DeleteMirrorResponse)(nil),          // 27: runnel.v1.DeleteMirrorResponse
+	(*AcknowledgeMirrorGapsRequest)(nil),  // 28: runnel.v1.AcknowledgeMirrorGapsRequest
+	(*AcknowledgeMirrorGapsResponse)(nil), // 29: runnel.v1.AcknowledgeMirrorGapsResponse
+	(*VerifyMirrorRequest)(nil),           // 30: runnel.v1.VerifyMirrorRequest
+	(*VerifyMirrorResponse)(nil),          // 31: runnel.v1.VerifyMirrorResponse
+	(*PromoteMirrorRequest)(nil),          // 32: runnel.v1.PromoteMirrorRequest
+	(*PromoteMirrorResponse)(nil),         // 33: runnel.v1.PromoteMirrorResponse
+	(*AbortMirrorPromotionRequest)(nil),   // 34: runnel.v1.AbortMirrorPromotionRequest
+	(*AbortMirrorPromotionResponse)(nil),  // 35: runnel.v1.AbortMirrorPromotionResponse
+	(*AllowStreamWritesRequest)(nil),      // 36: runnel.v1.AllowStreamWritesRequest
+	(*AllowStreamWritesResponse)(nil),     // 37: runnel.v1.AllowStreamWritesResponse
+	(*ReverseMirrorRequest)(nil),          // 38: runnel.v1.ReverseMirrorRequest
+	(*ReverseMirrorResponse)(nil),         // 39: runnel.v1.ReverseMirrorResponse
+	(*CopyMirrorLeasesRequest)(nil),       // 40: runnel.v1.CopyMirrorLeasesRequest
+	(*CopyMirrorLeasesResponse)(nil),      // 41: runnel.v1.CopyMirrorLeasesResponse
+	(*CheckMirrorResponse_Estimate)(nil),  // 42: runnel.v1.CheckMirrorResponse.Estimate
+	(*VerifyMirrorResponse_Sum)(nil),      // 43: runnel.v1.VerifyMirrorResponse.Sum
 }
 var file_runnel_v1_mirror_proto_depIdxs = []int32{
-	1,  // 0: runnel.v1.Mirror.spec:type_name -> runnel.v1.MirrorSpec
+	2,  // 0: runnel.v1.Mirror.spec:type_name -> runnel.v1.MirrorSpec
 	0,  // 1: runnel.v1.Mirror.state:type_name -> runnel.v1.MirrorState
-	3,  // 2: runnel.v1.Mirror.progress:type_name -> runnel.v1.MirrorProgress
-	4,  // 3: runnel.v1.Mirror.streams:type_name -> runnel.v1.MirrorStream
-	8,  // 4: runnel.v1.Mirror.not_mirrored:type_name -> runnel.v1.MirrorItem
-	9,  // 5: runnel.v1.Mirror.lease_tables:type_name -> runnel.v1.MirrorLeaseTable
-	10, // 6: runnel.v1.Mirror.promotion:type_name -> runnel.v1.MirrorPromotion
+	4,  // 2: runnel.v1.Mirror.progress:type_name -> runnel.v1.MirrorProgress
+	5,  // 3: runnel.v1.Mirror.streams:type_name -> runnel.v1.MirrorStream
+	9,  // 4: runnel.v1.Mirror.not_mirrored:type_name -> runnel.v1.MirrorItem
+	10, // 5: runnel.v1.Mirror.lease_tables:type_name -> runnel.v1.MirrorLeaseTable
+	11, // 6: runnel.v1.Mirror.promotion:type_name -> runnel.v1.MirrorPromotion
 	0,  // 7: runnel.v1.MirrorStream.state:type_name -> runnel.v1.MirrorState
-	3,  // 8: runnel.v1.MirrorStream.progress:type_name -> runnel.v1.MirrorProgress
-	5,  // 9: runnel.v1.MirrorStream.shards:type_name -> runnel.v1.MirrorShard
-	7,  // 10: runnel.v1.MirrorStream.gaps:type_name -> runnel.v1.MirrorGap
-	8,  // 11: runnel.v1.MirrorStream.mirrored:type_name -> runnel.v1.MirrorItem
-	8,  // 12: runnel.v1.MirrorStream.not_mirrored:type_name -> runnel.v1.MirrorItem
-	3,  // 13: runnel.v1.MirrorShard.progress:type_name -> runnel.v1.MirrorProgress
-	6,  // 14: runnel.v1.MirrorShard.last_copied:type_name -> runnel.v1.MirrorPlace
-	6,  // 15: runnel.v1.MirrorGap.after:type_name -> runnel.v1.MirrorPlace
-	6,  // 16: runnel.v1.MirrorGap.before:type_name -> runnel.v1.MirrorPlace
-	1,  // 17: runnel.v1.CreateMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
-	2,  // 18: runnel.v1.CreateMirrorResponse.mirror:type_name -> runnel.v1.Mirror
-	2,  // 19: runnel.v1.GetMirrorResponse.mirror:type_name -> runnel.v1.Mirror
-	2,  // 20: runnel.v1.ListMirrorsResponse.mirrors:type_name -> runnel.v1.Mirror
-	39, // 21: runnel.v1.VerifyMirrorResponse.source:type_name -> runnel.v1.VerifyMirrorResponse.Sum
-	39, // 22: runnel.v1.VerifyMirrorResponse.copy:type_name -> runnel.v1.VerifyMirrorResponse.Sum
-	1,  // 23: runnel.v1.ReverseMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
-	9,  // 24: runnel.v1.CopyMirrorLeasesResponse.tables:type_name -> runnel.v1.MirrorLeaseTable
-	11, // 25: runnel.v1.MirrorService.CreateMirror:input_type -> runnel.v1.CreateMirrorRequest
-	13, // 26: runnel.v1.MirrorService.GetMirror:input_type -> runnel.v1.GetMirrorRequest
-	15, // 27: runnel.v1.MirrorService.ListMirrors:input_type -> runnel.v1.ListMirrorsRequest
-	17, // 28: runnel.v1.MirrorService.UpdateMirror:input_type -> runnel.v1.UpdateMirrorRequest
-	19, // 29: runnel.v1.MirrorService.PauseMirror:input_type -> runnel.v1.PauseMirrorRequest
-	21, // 30: runnel.v1.MirrorService.ResumeMirror:input_type -> runnel.v1.ResumeMirrorRequest
-	23, // 31: runnel.v1.MirrorService.DeleteMirror:input_type -> runnel.v1.DeleteMirrorRequest
-	25, // 32: runnel.v1.MirrorService.AcknowledgeMirrorGaps:input_type -> runnel.v1.AcknowledgeMirrorGapsRequest
-	27, // 33: runnel.v1.MirrorService.VerifyMirror:input_type -> runnel.v1.VerifyMirrorRequest
-	29, // 34: runnel.v1.MirrorService.PromoteMirror:input_type -> runnel.v1.PromoteMirrorRequest
-	31, // 35: runnel.v1.MirrorService.AbortMirrorPromotion:input_type -> runnel.v1.AbortMirrorPromotionRequest
-	33, // 36: runnel.v1.MirrorService.AllowStreamWrites:input_type -> runnel.v1.AllowStreamWritesRequest
-	35, // 37: runnel.v1.MirrorService.ReverseMirror:input_type -> runnel.v1.ReverseMirrorRequest
-	37, // 38: runnel.v1.MirrorService.CopyMirrorLeases:input_type -> runnel.v1.CopyMirrorLeasesRequest
-	12, // 39: runnel.v1.MirrorService.CreateMirror:output_type -> runnel.v1.CreateMirrorResponse
-	14, // 40: runnel.v1.MirrorService.GetMirror:output_type -> runnel.v1.GetMirrorResponse
-	16, // 41: runnel.v1.MirrorService.ListMirrors:output_type -> runnel.v1.ListMirrorsResponse
-	18, // 42: runnel.v1.MirrorService.UpdateMirror:output_type -> runnel.v1.UpdateMirrorResponse
-	20, // 43: runnel.v1.MirrorService.PauseMirror:output_type -> runnel.v1.PauseMirrorResponse
-	22, // 44: runnel.v1.MirrorService.ResumeMirror:output_type -> runnel.v1.ResumeMirrorResponse
-	24, // 45: runnel.v1.MirrorService.DeleteMirror:output_type -> runnel.v1.DeleteMirrorResponse
-	26, // 46: runnel.v1.MirrorService.AcknowledgeMirrorGaps:output_type -> runnel.v1.AcknowledgeMirrorGapsResponse
-	28, // 47: runnel.v1.MirrorService.VerifyMirror:output_type -> runnel.v1.VerifyMirrorResponse
-	30, // 48: runnel.v1.MirrorService.PromoteMirror:output_type -> runnel.v1.PromoteMirrorResponse
-	32, // 49: runnel.v1.MirrorService.AbortMirrorPromotion:output_type -> runnel.v1.AbortMirrorPromotionResponse
-	34, // 50: runnel.v1.MirrorService.AllowStreamWrites:output_type -> runnel.v1.AllowStreamWritesResponse
-	36, // 51: runnel.v1.MirrorService.ReverseMirror:output_type -> runnel.v1.ReverseMirrorResponse
-	38, // 52: runnel.v1.MirrorService.CopyMirrorLeases:output_type -> runnel.v1.CopyMirrorLeasesResponse
-	39, // [39:53] is the sub-list for method output_type
-	25, // [25:39] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	4,  // 8: runnel.v1.MirrorStream.progress:type_name -> runnel.v1.MirrorProgress
+	6,  // 9: runnel.v1.MirrorStream.shards:type_name -> runnel.v1.MirrorShard
+	8,  // 10: runnel.v1.MirrorStream.gaps:type_name -> runnel.v1.MirrorGap
+	9,  // 11: runnel.v1.MirrorStream.mirrored:type_name -> runnel.v1.MirrorItem
+	9,  // 12: runnel.v1.MirrorStream.not_mirrored:type_name -> runnel.v1.MirrorItem
+	4,  // 13: runnel.v1.MirrorShard.progress:type_name -> runnel.v1.MirrorProgress
+	7,  // 14: runnel.v1.MirrorShard.last_copied:type_name -> runnel.v1.MirrorPlace
+	7,  // 15: runnel.v1.MirrorGap.after:type_name -> runnel.v1.MirrorPlace
+	7,  // 16: runnel.v1.MirrorGap.before:type_name -> runnel.v1.MirrorPlace
+	2,  // 17: runnel.v1.CreateMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
+	3,  // 18: runnel.v1.CreateMirrorResponse.mirror:type_name -> runnel.v1.Mirror
+	2,  // 19: runnel.v1.CheckMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
+	1,  // 20: runnel.v1.CheckMirrorResponse.result:type_name -> runnel.v1.CheckMirrorResponse.Result
+	42, // 21: runnel.v1.CheckMirrorResponse.estimate:type_name -> runnel.v1.CheckMirrorResponse.Estimate
+	3,  // 22: runnel.v1.GetMirrorResponse.mirror:type_name -> runnel.v1.Mirror
+	3,  // 23: runnel.v1.ListMirrorsResponse.mirrors:type_name -> runnel.v1.Mirror
+	43, // 24: runnel.v1.VerifyMirrorResponse.source:type_name -> runnel.v1.VerifyMirrorResponse.Sum
+	43, // 25: runnel.v1.VerifyMirrorResponse.copy:type_name -> runnel.v1.VerifyMirrorResponse.Sum
+	2,  // 26: runnel.v1.ReverseMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
+	10, // 27: runnel.v1.CopyMirrorLeasesResponse.tables:type_name -> runnel.v1.MirrorLeaseTable
+	12, // 28: runnel.v1.MirrorService.CreateMirror:input_type -> runnel.v1.CreateMirrorRequest
+	14, // 29: runnel.v1.MirrorService.CheckMirror:input_type -> runnel.v1.CheckMirrorRequest
+	16, // 30: runnel.v1.MirrorService.GetMirror:input_type -> runnel.v1.GetMirrorRequest
+	18, // 31: runnel.v1.MirrorService.ListMirrors:input_type -> runnel.v1.ListMirrorsRequest
+	20, // 32: runnel.v1.MirrorService.UpdateMirror:input_type -> runnel.v1.UpdateMirrorRequest
+	22, // 33: runnel.v1.MirrorService.PauseMirror:input_type -> runnel.v1.PauseMirrorRequest
+	24, // 34: runnel.v1.MirrorService.ResumeMirror:input_type -> runnel.v1.ResumeMirrorRequest
+	26, // 35: runnel.v1.MirrorService.DeleteMirror:input_type -> runnel.v1.DeleteMirrorRequest
+	28, // 36: runnel.v1.MirrorService.AcknowledgeMirrorGaps:input_type -> runnel.v1.AcknowledgeMirrorGapsRequest
+	30, // 37: runnel.v1.MirrorService.VerifyMirror:input_type -> runnel.v1.VerifyMirrorRequest
+	32, // 38: runnel.v1.MirrorService.PromoteMirror:input_type -> runnel.v1.PromoteMirrorRequest
+	34, // 39: runnel.v1.MirrorService.AbortMirrorPromotion:input_type -> runnel.v1.AbortMirrorPromotionRequest
+	36, // 40: runnel.v1.MirrorService.AllowStreamWrites:input_type -> runnel.v1.AllowStreamWritesRequest
+	38, // 41: runnel.v1.MirrorService.ReverseMirror:input_type -> runnel.v1.ReverseMirrorRequest
+	40, // 42: runnel.v1.MirrorService.CopyMirrorLeases:input_type -> runnel.v1.CopyMirrorLeasesRequest
+	13, // 43: runnel.v1.MirrorService.CreateMirror:output_type -> runnel.v1.CreateMirrorResponse
+	15, // 44: runnel.v1.MirrorService.CheckMirror:output_type -> runnel.v1.CheckMirrorResponse
+	17, // 45: runnel.v1.MirrorService.GetMirror:output_type -> runnel.v1.GetMirrorResponse
+	19, // 46: runnel.v1.MirrorService.ListMirrors:output_type -> runnel.v1.ListMirrorsResponse
+	21, // 47: runnel.v1.MirrorService.UpdateMirror:output_type -> runnel.v1.UpdateMirrorResponse
+	23, // 48: runnel.v1.MirrorService.PauseMirror:output_type -> runnel.v1.PauseMirrorResponse
+	25, // 49: runnel.v1.MirrorService.ResumeMirror:output_type -> runnel.v1.ResumeMirrorResponse
+	27, // 50: runnel.v1.MirrorService.DeleteMirror:output_type -> runnel.v1.DeleteMirrorResponse
+	29, // 51: runnel.v1.MirrorService.AcknowledgeMirrorGaps:output_type -> runnel.v1.AcknowledgeMirrorGapsResponse
+	31, // 52: runnel.v1.MirrorService.VerifyMirror:output_type -> runnel.v1.VerifyMirrorResponse
+	33, // 53: runnel.v1.MirrorService.PromoteMirror:output_type -> runnel.v1.PromoteMirrorResponse
+	35, // 54: runnel.v1.MirrorService.AbortMirrorPromotion:output_type -> runnel.v1.AbortMirrorPromotionResponse
+	37, // 55: runnel.v1.MirrorService.AllowStreamWrites:output_type -> runnel.v1.AllowStreamWritesResponse
+	39, // 56: runnel.v1.MirrorService.ReverseMirror:output_type -> runnel.v1.ReverseMirrorResponse
+	41, // 57: runnel.v1.MirrorService.CopyMirrorLeases:output_type -> runnel.v1.CopyMirrorLeasesResponse
+	43, // [43:58] is the sub-list for method output_type
+	28, // [28:43] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_runnel_v1_mirror_proto_init() }
@@ -2811,14 +3165,14 @@ func file_runnel_v1_mirror_proto_init() {
 	if File_runnel_v1_mirror_proto != nil {
 		return
 	}
-	file_runnel_v1_mirror_proto_msgTypes[16].OneofWrappers = []any{}
+	file_runnel_v1_mirror_proto_msgTypes[18].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_mirror_proto_rawDesc), len(file_runnel_v1_mirror_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   39,
+			NumEnums:      2,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

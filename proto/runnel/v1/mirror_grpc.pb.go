@@ -20,6 +20,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	MirrorService_CreateMirror_FullMethodName          = "/runnel.v1.MirrorService/CreateMirror"
+	MirrorService_CheckMirror_FullMethodName           = "/runnel.v1.MirrorService/CheckMirror"
 	MirrorService_GetMirror_FullMethodName             = "/runnel.v1.MirrorService/GetMirror"
 	MirrorService_ListMirrors_FullMethodName           = "/runnel.v1.MirrorService/ListMirrors"
 	MirrorService_UpdateMirror_FullMethodName          = "/runnel.v1.MirrorService/UpdateMirror"
@@ -44,6 +45,8 @@ const (
 type MirrorServiceClient interface {
 	// CreateMirror checks the source and stores the mirror. It never overwrites a local stream.
 	CreateMirror(ctx context.Context, in *CreateMirrorRequest, opts ...grpc.CallOption) (*CreateMirrorResponse, error)
+	// CheckMirror reads from a source to find out whether a mirror would work. It changes nothing on either side.
+	CheckMirror(ctx context.Context, in *CheckMirrorRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CheckMirrorResponse], error)
 	// GetMirror returns a mirror with the status of its streams. It does not call the source.
 	GetMirror(ctx context.Context, in *GetMirrorRequest, opts ...grpc.CallOption) (*GetMirrorResponse, error)
 	// ListMirrors returns all mirrors by name, without their streams.
@@ -69,9 +72,10 @@ type MirrorServiceClient interface {
 	// AllowStreamWrites is for a source. It restarts a stream that was stopped by the promotion of
 	// a cluster that has been lost since.
 	AllowStreamWrites(ctx context.Context, in *AllowStreamWritesRequest, opts ...grpc.CallOption) (*AllowStreamWritesResponse, error)
-	// ReverseMirror makes this cluster follow the one that was promoted in its place. For each stream
-	// it exports the records that only this cluster has, deletes the stream, and sends a response.
-	// Then it creates the mirror. Repeat the call if it is interrupted.
+	// ReverseMirror makes this cluster follow the one that was promoted in its place, and sends a response
+	// for each stream. A stream whose records the other cluster has is kept, and continues as a copy. Any
+	// other is deleted after the export of the records that only this cluster has. Then the call creates
+	// the mirror. Repeat the call if it is interrupted.
 	ReverseMirror(ctx context.Context, in *ReverseMirrorRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReverseMirrorResponse], error)
 	// CopyMirrorLeases copies the mirror's KCL lease tables now.
 	CopyMirrorLeases(ctx context.Context, in *CopyMirrorLeasesRequest, opts ...grpc.CallOption) (*CopyMirrorLeasesResponse, error)
@@ -94,6 +98,25 @@ func (c *mirrorServiceClient) CreateMirror(ctx context.Context, in *CreateMirror
 	}
 	return out, nil
 }
+
+func (c *mirrorServiceClient) CheckMirror(ctx context.Context, in *CheckMirrorRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CheckMirrorResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &MirrorService_ServiceDesc.Streams[0], MirrorService_CheckMirror_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[CheckMirrorRequest, CheckMirrorResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type MirrorService_CheckMirrorClient = grpc.ServerStreamingClient[CheckMirrorResponse]
 
 func (c *mirrorServiceClient) GetMirror(ctx context.Context, in *GetMirrorRequest, opts ...grpc.CallOption) (*GetMirrorResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -167,7 +190,7 @@ func (c *mirrorServiceClient) AcknowledgeMirrorGaps(ctx context.Context, in *Ack
 
 func (c *mirrorServiceClient) VerifyMirror(ctx context.Context, in *VerifyMirrorRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifyMirrorResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &MirrorService_ServiceDesc.Streams[0], MirrorService_VerifyMirror_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &MirrorService_ServiceDesc.Streams[1], MirrorService_VerifyMirror_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -216,7 +239,7 @@ func (c *mirrorServiceClient) AllowStreamWrites(ctx context.Context, in *AllowSt
 
 func (c *mirrorServiceClient) ReverseMirror(ctx context.Context, in *ReverseMirrorRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReverseMirrorResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &MirrorService_ServiceDesc.Streams[1], MirrorService_ReverseMirror_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &MirrorService_ServiceDesc.Streams[2], MirrorService_ReverseMirror_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -252,6 +275,8 @@ func (c *mirrorServiceClient) CopyMirrorLeases(ctx context.Context, in *CopyMirr
 type MirrorServiceServer interface {
 	// CreateMirror checks the source and stores the mirror. It never overwrites a local stream.
 	CreateMirror(context.Context, *CreateMirrorRequest) (*CreateMirrorResponse, error)
+	// CheckMirror reads from a source to find out whether a mirror would work. It changes nothing on either side.
+	CheckMirror(*CheckMirrorRequest, grpc.ServerStreamingServer[CheckMirrorResponse]) error
 	// GetMirror returns a mirror with the status of its streams. It does not call the source.
 	GetMirror(context.Context, *GetMirrorRequest) (*GetMirrorResponse, error)
 	// ListMirrors returns all mirrors by name, without their streams.
@@ -277,9 +302,10 @@ type MirrorServiceServer interface {
 	// AllowStreamWrites is for a source. It restarts a stream that was stopped by the promotion of
 	// a cluster that has been lost since.
 	AllowStreamWrites(context.Context, *AllowStreamWritesRequest) (*AllowStreamWritesResponse, error)
-	// ReverseMirror makes this cluster follow the one that was promoted in its place. For each stream
-	// it exports the records that only this cluster has, deletes the stream, and sends a response.
-	// Then it creates the mirror. Repeat the call if it is interrupted.
+	// ReverseMirror makes this cluster follow the one that was promoted in its place, and sends a response
+	// for each stream. A stream whose records the other cluster has is kept, and continues as a copy. Any
+	// other is deleted after the export of the records that only this cluster has. Then the call creates
+	// the mirror. Repeat the call if it is interrupted.
 	ReverseMirror(*ReverseMirrorRequest, grpc.ServerStreamingServer[ReverseMirrorResponse]) error
 	// CopyMirrorLeases copies the mirror's KCL lease tables now.
 	CopyMirrorLeases(context.Context, *CopyMirrorLeasesRequest) (*CopyMirrorLeasesResponse, error)
@@ -295,6 +321,9 @@ type UnimplementedMirrorServiceServer struct{}
 
 func (UnimplementedMirrorServiceServer) CreateMirror(context.Context, *CreateMirrorRequest) (*CreateMirrorResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CreateMirror not implemented")
+}
+func (UnimplementedMirrorServiceServer) CheckMirror(*CheckMirrorRequest, grpc.ServerStreamingServer[CheckMirrorResponse]) error {
+	return status.Error(codes.Unimplemented, "method CheckMirror not implemented")
 }
 func (UnimplementedMirrorServiceServer) GetMirror(context.Context, *GetMirrorRequest) (*GetMirrorResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetMirror not implemented")
@@ -373,6 +402,17 @@ func _MirrorService_CreateMirror_Handler(srv interface{}, ctx context.Context, d
 	}
 	return interceptor(ctx, in, info, handler)
 }
+
+func _MirrorService_CheckMirror_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(CheckMirrorRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(MirrorServiceServer).CheckMirror(m, &grpc.GenericServerStream[CheckMirrorRequest, CheckMirrorResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type MirrorService_CheckMirrorServer = grpc.ServerStreamingServer[CheckMirrorResponse]
 
 func _MirrorService_GetMirror_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetMirrorRequest)
@@ -651,6 +691,11 @@ var MirrorService_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "CheckMirror",
+			Handler:       _MirrorService_CheckMirror_Handler,
+			ServerStreams: true,
+		},
 		{
 			StreamName:    "VerifyMirror",
 			Handler:       _MirrorService_VerifyMirror_Handler,
