@@ -26,6 +26,9 @@ A stream is replaced only if the source has a promoted copy of it. If the comman
 	req := &runnelv1.ReverseMirrorRequest{Spec: sourceFlags(cmd)}
 	cmd.Flags().StringVar(&req.Export, "export", "", "`PLACE` for the records that only this cluster has, required if there are any: an absolute directory on the node, or s3://BUCKET/PREFIX")
 	cmd.Flags().BoolVar(&req.ExportClearText, "export-clear-text", false, "allow exporting the records of an encrypted stream, which writes them unencrypted")
+	cmd.Flags().StringSliceVar(&req.Spec.LeaseTables, "lease-table", nil,
+		"comma-separated `NAMES` of KCL lease tables that follow the source's from now on, as TABLE or TABLE=STREAM; stop their workers in this cluster first")
+	cmd.Flags().StringVar(&req.Spec.LeaseEndpoint, "lease-endpoint", "", "`URL` of the source's AWS API, which has the lease tables; required unless --from is that URL")
 	yes := cmd.Flags().Bool("yes", false, "skip the confirmation prompt")
 	return c.bindNew(cmd, func(ctx context.Context) error {
 		req.Name = c.name

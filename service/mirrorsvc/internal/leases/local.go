@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// ownerTag is the tag of a local table that has the ID of the mirror that created it.
+	// ownerTag is the tag of a local table that has the ID of the mirror that created it or took it over.
 	ownerTag = "runnel:mirror"
 	// digestAttribute marks a lease as copied, and identifies what was written. KCL ignores it.
 	digestAttribute = "runnelMirrorDigest"
@@ -45,29 +45,45 @@ func (t localTable) call(ctx context.Context, operation string, in, out any) err
 	return err
 }
 
+// arn returns "" if the table does not exist.
+func (t localTable) arn(ctx context.Context) (string, error) {
+	var described struct{ Table struct{ TableArn string } }
+	err := t.call(ctx, "DescribeTable", input{"TableName": t.name}, &described)
+	if awsjson.Is(err, "ResourceNotFound") {
+		return "", nil
+	}
+	return described.Table.TableArn, err
+}
+
 // read returns the leases if the mirror may write to the table, and nil if the table does not exist.
 func (t localTable) read(ctx context.Context) (table, error) {
-	var described struct{ Table struct{ TableArn string } }
-	if err := t.call(ctx, "DescribeTable", input{"TableName": t.name}, &described); awsjson.Is(err, "ResourceNotFound") {
-		return nil, nil
-	} else if err != nil {
+	arn, err := t.arn(ctx)
+	if arn == "" || err != nil {
 		return nil, err
 	}
 	var listed struct{ Tags []tag }
-	if err := t.call(ctx, "ListTagsOfResource", input{"ResourceArn": described.Table.TableArn}, &listed); err != nil {
+	if err := t.call(ctx, "ListTagsOfResource", input{"ResourceArn": arn}, &listed); err != nil {
 		return nil, err
 	}
 	if !slices.Contains(listed.Tags, tag{ownerTag, t.mirror}) {
 		return nil, stream.Errorf(stream.CodeInUse, "this cluster has a table of that name that the mirror did not create; delete it to have it copied")
 	}
 	stored, err := scan(ctx, t.call, t.name)
-	for _, lease := range stored {
-		// Taking a lease raises its counter, which stays raised after the worker has left.
-		if lease[digestAttribute] == nil || lease["leaseOwner"] != nil || lease.text("leaseCounter") != "0" {
-			return nil, stream.Errorf(stream.CodeInUse, "%w", ErrMoved)
-		}
+	if stored.used() {
+		return nil, stream.Errorf(stream.CodeInUse, "%w", ErrMoved)
 	}
 	return stored, err
+}
+
+// used reports whether a worker has written to the table since a mirror last did.
+func (t table) used() bool {
+	for _, lease := range t {
+		// Taking a lease raises its counter, which stays raised after the worker has left.
+		if lease[digestAttribute] == nil || lease["leaseOwner"] != nil || lease.text("leaseCounter") != "0" {
+			return true
+		}
+	}
+	return false
 }
 
 // create leaves the index on leaseOwner to KCL 3, which adds it to any table that lacks it.

@@ -26,6 +26,9 @@ func (s *Server) ReverseMirror(req *runnelv1.ReverseMirrorRequest, out runnelv1.
 				return err
 			}
 		}
+		if err := s.takeOverLeases(ctx, m, source); err != nil {
+			return err
+		}
 		for _, st := range m.Streams {
 			r, err := reverse.Replace(ctx, cfg, s.Store.LocalName(m, st.Name), st.Name)
 			if err == nil {
