@@ -5,8 +5,10 @@ package leases
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/internal/awscall"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/lineage"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -32,6 +35,9 @@ type Config struct {
 
 	Local   Caller
 	Streams []Stream
+	// Refresh returns a later state of Streams. It is nil if the copies do not advance.
+	Refresh func(context.Context) ([]Stream, error)
+	Now     func() time.Time
 }
 
 // Caller calls this cluster's tables. An awscall.Session implements it.
@@ -44,12 +50,38 @@ type Stream struct {
 	Name     string // at the source
 	Shards   []mirror.Shard
 	Progress []mirror.Progress
+	// Expired, which may be nil, reports whether the source has dropped a shard that the copy lacks.
+	Expired func(shard uint32) bool
+}
+
+// Dropped reports whether a shard has expired, given a list of the source's shards. The list may be old,
+// because shards that it does not have yet come after its last.
+func Dropped(listed []mirror.Shard, shard uint32) bool {
+	_, found := lineage.Find(listed, shard)
+	return !found && len(listed) > 0 && shard < listed[len(listed)-1].Index
 }
 
 // Result counts the source's leases.
 type Result struct {
 	Leases   int
 	HeldBack int // those whose checkpoint the copy has not reached
+	// Checkpoints leaves out the leases of expired shards.
+	Checkpoints []Checkpoint
+}
+
+func (r *Result) add(c Checkpoint) {
+	if r.Checkpoints = append(r.Checkpoints, c); c.HeldBack {
+		r.HeldBack++
+	}
+}
+
+// Checkpoint is the position in a lease.
+type Checkpoint struct {
+	Lease    string // its key
+	Stream   string
+	Shard    uint32
+	Value    string // a sequence number, or a word such as SHARD_END
+	HeldBack bool
 }
 
 // ErrMoved is the cause of the error for a table that an application has written to in this cluster.
@@ -82,18 +114,37 @@ func EndpointFor(kinesis string) string {
 // Copy brings the local table up to date. It fails with CodeInUse if the mirror did not create that table,
 // or if an application has used it. Calls may overlap, also on different nodes.
 func Copy(ctx context.Context, cfg Config) (Result, error) {
+	return attempt(ctx, cfg, (*copier).run)
+}
+
+// ReadSource returns what Copy would, but changes nothing and ignores the local table.
+func ReadSource(ctx context.Context, cfg Config) (Result, error) {
+	return attempt(ctx, cfg, func(c *copier, ctx context.Context) (Result, error) {
+		_, result, err := c.translate(ctx, nil)
+		return result, err
+	})
+}
+
+// ReadLocal returns the checkpoints that the local table has for the shards of the copies, whoever wrote
+// them. It fails with CodeNotFound if there is no such table.
+func ReadLocal(ctx context.Context, cfg Config) (Result, error) {
+	return attempt(ctx, cfg, (*copier).readLocal)
+}
+
+// attempt repeats run while the local table is being changed or the source throttles.
+func attempt(ctx context.Context, cfg Config, run func(*copier, context.Context) (Result, error)) (Result, error) {
 	if err := CheckTable(cfg.Table); err != nil {
 		return Result{}, err
 	}
 	name, streamName, _ := strings.Cut(cfg.Table, "=")
-	c := copier{
+	c := &copier{
+		cfg: cfg, single: streamName,
 		source: awsjson.Client{API: awsjson.DynamoDB, Endpoint: cfg.Endpoint, Region: cfg.Region, HTTP: cfg.HTTP, Credentials: cfg.Credentials},
 		local:  localTable{cfg.Local, name, cfg.Mirror},
-		copies: indexCopies(cfg.Streams, streamName),
 	}
 	const maxAttempts = 5
 	for attempt := 1; ; attempt++ {
-		result, err := c.run(ctx)
+		result, err := run(c, ctx)
 		if err == nil {
 			return result, nil
 		}
@@ -105,9 +156,10 @@ func Copy(ctx context.Context, cfg Config) (Result, error) {
 }
 
 type copier struct {
+	cfg    Config
+	single string // the stream of a single-stream table, if Config.Table names it
 	source awsjson.Client
 	local  localTable
-	copies copies
 }
 
 // run reads the local table before the source's and makes its writes conditional on what it read, so
@@ -117,11 +169,7 @@ func (c *copier) run(ctx context.Context) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	original, err := scan(ctx, c.source.Do, c.local.name)
-	if err != nil {
-		return Result{}, err
-	}
-	wanted, result, err := c.copies.translate(original, stored)
+	wanted, result, err := c.translate(ctx, stored)
 	if err == nil && stored == nil {
 		err = c.local.create(ctx)
 	}
@@ -129,6 +177,45 @@ func (c *copier) run(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	return result, c.local.write(ctx, stored, wanted)
+}
+
+// settleTimeout covers the seconds by which a copy that has caught up trails its source.
+const settleTimeout = 15 * time.Second
+
+// translate reads the source's table. A sequence number does not tell whether its
+// record has expired or has yet to be copied, so it waits until the copies are complete up to that read.
+func (c *copier) translate(ctx context.Context, stored table) (table, Result, error) {
+	original, err := scan(ctx, c.source.Do, c.local.name)
+	if err != nil {
+		return nil, Result{}, err
+	}
+	for streams, readMs, begun := c.cfg.Streams, c.cfg.Now().UnixMilli(), time.Now(); ; {
+		copies := indexCopies(streams, c.single, readMs)
+		if c.cfg.Refresh == nil || !copies.undecided(original, stored) || time.Since(begun) > settleTimeout || !retry.Sleep(ctx, 500*time.Millisecond) {
+			return copies.translate(original, stored)
+		}
+		if streams, err = c.cfg.Refresh(ctx); err != nil {
+			return nil, Result{}, err
+		}
+	}
+}
+
+func (c *copier) readLocal(ctx context.Context) (result Result, _ error) {
+	if err := c.local.call(ctx, "DescribeTable", input{"TableName": c.local.name}, nil); err != nil {
+		return result, err
+	}
+	stored, err := scan(ctx, c.local.call, c.local.name)
+	if err != nil {
+		return result, err
+	}
+	copies := indexCopies(c.cfg.Streams, c.single, 0)
+	for _, key := range slices.Sorted(maps.Keys(stored)) {
+		if of, index, err := copies.locate(key); err == nil && stored[key].isLease() && of.shards[index] != nil {
+			result.Leases++
+			result.add(Checkpoint{Lease: key, Stream: of.Name, Shard: index, Value: stored[key].text("checkpoint")})
+		}
+	}
+	return result, nil
 }
 
 func invalid(format string, args ...any) error {

@@ -110,10 +110,10 @@ func (i item) isLease() bool { return cmp.Or(i.text("entityType"), "LEASE") == "
 
 // checkReached returns an error if a copy of original would lose a checkpoint of stored.
 func checkReached(stored, original table, streams []Stream, single string) error {
-	copies := indexCopies(streams, single)
+	copies := indexCopies(streams, single, 0)
 	for _, t := range []table{stored, original} {
 		for key, lease := range t {
-			if _, err := copies.shardOf(key); err != nil && lease.isLease() {
+			if _, _, err := copies.locate(key); err != nil && lease.isLease() {
 				return err
 			}
 		}

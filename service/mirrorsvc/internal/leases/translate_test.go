@@ -35,14 +35,33 @@ func TestTranslate(t *testing.T) {
 	number := func(createdSec int64, p stream.Position) string {
 		return "checkpoint=" + stream.Sequence{CreatedSec: createdSec, Position: p, ArrivedSec: 9, Shard: 3}.String()
 	}
+	const readMs = 100 * 3_600_000
+	long := "1" + strings.Repeat("0", 128)
 	orders := Stream{
-		Name:   "orders",
-		Shards: []mirror.Shard{{StartNumber: "0"}, {Index: 1, StartNumber: "0"}, {Index: 2, StartNumber: "0"}, {Index: 3, CreatedSec: 7}},
+		Name: "orders", Expired: func(shard uint32) bool { return shard == 9 },
+		Shards: []mirror.Shard{
+			{StartNumber: "5", EndNumber: "80"},
+			{Index: 1, StartNumber: "5"},
+			{Index: 2, StartNumber: "0"},
+			{Index: 3, CreatedSec: 7},
+			{Index: 5, StartNumber: "0"},
+			{Index: 6, StartNumber: "0"},
+			{Index: 7, StartNumber: "0"},
+			{Index: 8, StartNumber: number(7, 1)[len("checkpoint="):]},
+		},
 		Progress: []mirror.Progress{
-			{Closed: true}, {Shard: 1, Copied: mirror.Place{Number: "50"}}, {Shard: 2, CompleteMs: 100_000}, {Shard: 3, Copied: mirror.Place{Position: 5, ArrivedMs: 9500}},
+			{Closed: true},
+			{Shard: 1, Copied: mirror.Place{Number: "50"}},
+			{Shard: 2, CompleteMs: readMs},
+			{Shard: 3, Copied: mirror.Place{Position: 5, ArrivedMs: 9500}},
+			{Shard: 5, CompleteMs: readMs + 5000},
+			{Shard: 6, CompleteMs: readMs + 5000, Copied: mirror.Place{Position: 1, Number: "50", ArrivedMs: readMs - 5000}},
+			{Shard: 7, CompleteMs: readMs + 5000, Copied: mirror.Place{Position: 1, Number: "50", ArrivedMs: 9500}},
+			{Shard: 8, Copied: mirror.Place{Number: long}},
 		},
 	}
 	closed, open, empty, native, later := stream.ShardName(0), stream.ShardName(1), stream.ShardName(2), stream.ShardName(3), stream.ShardName(4)
+	idle, busy, gap, old, expired := stream.ShardName(5), stream.ShardName(6), stream.ShardName(7), stream.ShardName(8), stream.ShardName(9)
 	for name, c := range map[string]struct {
 		key, original, stored, want, problem string
 		heldBack                             int
@@ -51,7 +70,16 @@ func TestTranslate(t *testing.T) {
 		"ahead":            {key: open, original: "checkpoint=100 checkpointSub=3", want: "checkpoint=50 checkpointSub=0", heldBack: 1},
 		"ahead of nothing": {key: empty, original: "checkpoint=1", want: "checkpoint=TRIM_HORIZON checkpointSub=0", heldBack: 1},
 		"ahead of Runnel":  {key: native, original: number(7, 6), want: number(7, 5) + " checkpointSub=0", heldBack: 1},
-		"expired record":   {key: empty, original: number(7, 6), want: number(7, 6)},
+		"expired record":   {key: idle, original: "checkpoint=7", want: "checkpoint=7"},
+		"expired earlier":  {key: empty, original: "checkpoint=7", stored: "checkpoint=7", want: "checkpoint=7"},
+		"expired in a gap": {key: gap, original: "checkpoint=70", want: "checkpoint=70"},
+		"expired shard":    {key: expired, original: "checkpoint=7"},
+		"looks old":        {key: empty, original: number(7, 6), want: "checkpoint=TRIM_HORIZON checkpointSub=0", heldBack: 1},
+		"lead has moved":   {key: old, original: number(8, 1), want: number(8, 1)},
+		"129 digits":       {key: old, original: "checkpoint=" + long, want: "checkpoint=" + long},
+		"before the start": {key: open, original: "checkpoint=4", problem: "another stream"},
+		"after the end":    {key: closed, original: "checkpoint=81", problem: "another stream"},
+		"never issued":     {key: busy, original: "checkpoint=70", problem: "another stream"},
 		"pending ahead":    {key: open, original: "checkpoint=9 pendingCheckpoint=51 pendingCheckpointSub=1", want: "checkpoint=9"},
 		"pending reached":  {key: open, original: "checkpoint=9 pendingCheckpoint=10", want: "checkpoint=9 pendingCheckpoint=10"},
 		"finished":         {key: closed, original: "checkpoint=SHARD_END childShardIds=x", want: "checkpoint=SHARD_END childShardIds=x"},
@@ -65,7 +93,7 @@ func TestTranslate(t *testing.T) {
 		"other stream":     {key: native, original: number(6, 1), problem: "another stream"},
 		"no checkpoint":    {key: open, original: "a=b", problem: "not a position"},
 	} {
-		got, result, err := indexCopies([]Stream{orders}, "").translate(tableOf(c.key, c.original), tableOf(c.key, c.stored))
+		got, result, err := indexCopies([]Stream{orders}, "", readMs).translate(tableOf(c.key, c.original), tableOf(c.key, c.stored))
 		if c.problem != "" && err != nil && strings.Contains(err.Error(), c.problem) {
 			continue
 		}
@@ -74,7 +102,7 @@ func TestTranslate(t *testing.T) {
 		}
 	}
 	for single, ok := range map[string]bool{"": false, "orders": true, "other": false} {
-		if _, err := indexCopies([]Stream{orders, {Name: "clicks"}}, single).shardOf(open); ok != (err == nil) {
+		if _, _, err := indexCopies([]Stream{orders, {Name: "clicks"}}, single, readMs).locate(open); ok != (err == nil) {
 			t.Errorf("two streams, and the table is of %q: %v", single, err)
 		}
 	}

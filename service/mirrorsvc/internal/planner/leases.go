@@ -48,23 +48,43 @@ func (ps *Planners) CopyLeases(ctx context.Context, m *definition.Mirror, source
 }
 
 func (ps *Planners) copyTable(ctx context.Context, m *definition.Mirror, source *connect.Source, table string) (leases.Result, error) {
-	cfg := leases.Config{
-		Mirror: m.ID, Table: table, Endpoint: cmp.Or(m.Spec.LeaseEndpoint, leases.EndpointFor(m.Spec.From)), Region: m.Spec.SourceRegion,
-		HTTP: source.HTTP, Credentials: source.Credentials, Local: ps.env.AWS.As(supervise.Mirrors, m.Owner.Caller(m.Spec.Realm())),
+	cfg, err := ps.LeaseConfig(ctx, m, source, table)
+	if err != nil {
+		return leases.Result{}, err
 	}
+	return leases.Copy(ctx, cfg)
+}
+
+// LeaseConfig describes one of a mirror's lease tables, and the copies that it has so far.
+func (ps *Planners) LeaseConfig(ctx context.Context, m *definition.Mirror, source *connect.Source, table string) (cfg leases.Config, err error) {
+	cfg = leases.Config{
+		Mirror: m.ID, Table: table, Endpoint: cmp.Or(m.Spec.LeaseEndpoint, leases.EndpointFor(m.Spec.From)), Region: m.Spec.SourceRegion,
+		HTTP: source.HTTP, Credentials: source.Credentials, Local: ps.env.AWS.As(supervise.Mirrors, m.Owner.Caller(m.Spec.Realm())), Now: ps.env.Now,
+	}
+	if ps.store.Copying(m) {
+		cfg.Refresh = func(ctx context.Context) ([]leases.Stream, error) { return ps.leasedStreams(ctx, m, source) }
+	}
+	cfg.Streams, err = ps.leasedStreams(ctx, m, source)
+	return cfg, err
+}
+
+func (ps *Planners) leasedStreams(ctx context.Context, m *definition.Mirror, source *connect.Source) (all []leases.Stream, _ error) {
 	for _, st := range m.Streams {
 		if st.Stop != nil && ps.store.Copy(m, st.Name) == nil {
 			continue
 		}
 		local, err := ps.env.Broker.Mirrors().Describe(ctx, ps.store.LocalName(m, st.Name))
 		if err != nil {
-			return leases.Result{}, err
+			return nil, err
 		}
-		progress, err := ps.env.Broker.Mirrors().Progress(ctx, st.Copy)
+		progress, err := ps.env.Broker.Mirrors().Progress(ctx, local.ID)
 		if err != nil {
-			return leases.Result{}, err
+			return nil, err
 		}
-		cfg.Streams = append(cfg.Streams, leases.Stream{Name: st.Name, Shards: local.Shards, Progress: progress})
+		all = append(all, leases.Stream{Name: st.Name, Shards: local.Shards, Progress: progress, Expired: func(shard uint32) bool {
+			remote, err := source.Recent(ctx, st.Name, time.Now().Add(-time.Minute))
+			return err == nil && leases.Dropped(remote.Shards, shard)
+		}})
 	}
-	return leases.Copy(ctx, cfg)
+	return all, nil
 }
