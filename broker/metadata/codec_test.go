@@ -96,6 +96,7 @@ func samples() []Command {
 		},
 		&ReshardCopy{Stream: 7, Parents: []Shard{{OriginEnd: "9"}}, Children: []Shard{{ID: stream.ShardID{Index: 3}, Group: 2, Adjacent: -1}}, Limits: l},
 		&SetRole{Stream: 7, From: mirror.Stopped, To: mirror.Writable, By: "n"},
+		&RejoinCopy{Stream: 7, Epoch: 2, Mirror: "m", Source: "s"},
 		&ConfirmStrictAuth{Node: "n", Start: 5},
 		&RequireStrictAuth{On: true},
 		&SetUndoPeriod{Ms: 5},

@@ -79,6 +79,7 @@ var commandTable = newTable(
 	define(68, (*Machine).createCopy, traits{blockedByBackup: true, minVersion: VersionRepair}),
 	define(69, (*Machine).reshardCopy, traits{blockedByBackup: true, minVersion: VersionRepair}),
 	define(70, (*Machine).setRole, traits{blockedByBackup: true, minVersion: VersionRepair}),
+	define(72, (*Machine).rejoinCopy, traits{blockedByBackup: true, minVersion: VersionStrictAuth}),
 	define(100, (*Machine).growKind, traits{blockedByBackup: true, minVersion: VersionRepair}),
 	define(101, (*Machine).reroute, traits{blockedByBackup: true, minVersion: VersionRepair}),
 	define(160, (*Machine).setQueue, traits{rate: perAccount(100), freesSpace: true, blockedByBackup: true, minVersion: VersionJournal}),

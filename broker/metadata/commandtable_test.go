@@ -27,6 +27,7 @@ var releasedNumbers = map[byte]string{
 	50: "AddGroups", 51: "SetCompression", 52: "BeginMove", 53: "FinishMove", 54: "DropSpans", 55: "SetConsumerFilter",
 	100: "GrowKind", 101: "Reroute", 160: "SetQueue",
 	66: "BeginRestore", 67: "FinishRestore", 68: "CreateCopy", 69: "ReshardCopy", 70: "SetRole",
+	72: "RejoinCopy",
 	58: "SetUndoPeriod", 59: "SetProtection", 60: "DeleteAtOnce", 61: "Undelete", 62: "RestoreRetention", 63: "KeepDone", 64: "PurgeKept", 65: "Purged",
 	200: "ConfirmStrictAuth", 201: "RequireStrictAuth",
 }

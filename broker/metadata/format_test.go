@@ -87,6 +87,7 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 		name + "070518" + "0100" + strings.Repeat("00", 32) + "02010000" + "05" + "0130" + limits + strings.Repeat("00", 12),
 		"07" + "01000139" + "0103" + strings.Repeat("00", 32) + "02000100" + "00" + "00" + limits,
 		"07" + "0200" + name,
+		"07" + "02" + "016d" + "0173",
 		name + "05",
 		"01",
 		"05",

@@ -77,7 +77,7 @@ type selfApplying interface {
 
 func (m *Machine) applyControl(b *storage.Batch, c Command) (any, error) {
 	switch c.(type) {
-	case CloseShards, SetRetention, SetSealing, DeleteShards, FenceShards, AdoptShards, SetRole, KeepShards:
+	case CloseShards, SetRetention, SetSealing, DeleteShards, FenceShards, AdoptShards, SetRole, RejoinShards, KeepShards:
 		m.batch.commanded = true
 	}
 	switch c := c.(type) {

@@ -34,6 +34,7 @@ const (
 	kindSetRole      kind = 18
 	kindAppendMarks  kind = 19
 	kindKeep         kind = 80
+	kindRejoin       kind = 81
 )
 
 func (Prepare) kind() kind      { return kindPrepare }
@@ -89,6 +90,8 @@ func decodeBody(r *reader, k kind) Command {
 		return KeepShards{shardstate.ReadKeepChange(r.Reader), r.Uint32(), r.shards()}
 	case kindSetRole:
 		return SetRole{shardstate.ReadRoleChange(r.Reader), r.shards()}
+	case kindRejoin:
+		return RejoinShards{r.Uint32(), r.shards()}
 	case kindPrepare:
 		return decodePrepare(r)
 	case kindOpen:

@@ -30,6 +30,30 @@ func (c SetRole) apply(m *Machine, _ *storage.Batch) (any, error) {
 	}), nil
 }
 
+// RejoinShards makes the shards of a former primary take copies again. It needs format version 7.
+type RejoinShards struct {
+	Epoch  uint32 // as in SetRole
+	Shards []stream.ShardID
+}
+
+func (RejoinShards) kind() kind { return kindRejoin }
+
+func (c RejoinShards) encode(dst []byte) []byte { return putShards(putUint(dst, c.Epoch), c.Shards) }
+
+func (c RejoinShards) apply(m *Machine, _ *storage.Batch) (any, error) {
+	return each(c.Shards, func(id stream.ShardID) ShardAnswer {
+		s, answer := m.known(id)
+		if s == nil {
+			return answer
+		}
+		state := s.state()
+		shardstate.Rejoin(&state, c.Epoch, m.state.timeMs)
+		s.Mirror = state.Mirror
+		m.touch(s)
+		return ShardAnswer{State: state}
+	}), nil
+}
+
 func (c Append) kind() kind {
 	if len(c.Marks) > 0 {
 		return kindAppendMarks

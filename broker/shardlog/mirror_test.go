@@ -15,6 +15,7 @@ func TestMirrorCommandsAreWhatTheFormatSays(t *testing.T) {
 	for _, s := range []sample{
 		{Append{Copied: []shardstate.CopiedBlock{mark}}, "011103ac0201" + "01020304050136"},
 		{SetRole{shardstate.RoleChange{State: mirror.Stopped, Epoch: 3, Floor: 4}, []stream.ShardID{id(1)}}, "011203ac02" + "020304" + "010701"},
+		{RejoinShards{Epoch: 3, Shards: []stream.ShardID{id(1)}}, "015103ac02" + "03" + "010701"},
 	} {
 		b := Encode(nil, Stamp{Term: 3, Ms: 300}, s.command)
 		if _, c, err := Decode(b); hex.EncodeToString(b) != s.want || !reflect.DeepEqual(c, s.command) {

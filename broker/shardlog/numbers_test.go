@@ -15,7 +15,7 @@ var releasedNumbers = map[kind]string{
 	14: "FenceShards", 15: "AdoptShards", 16: "RetireSpans", 17: "Append", 18: "SetRole", 19: "Append",
 	20: "KeepGroup", 21: "DropGroups", 22: "LeaseShards", 23: "SaveCheckpoints",
 	24: "MoveCheckpoints", 25: "DropCheckpoints", 26: "MoveCheckpoints", 27: "DropCheckpoints", 28: "SetGroupFilter",
-	80: "KeepShards",
+	80: "KeepShards", 81: "RejoinShards",
 }
 
 func TestCommandNumbersArePinned(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 )
 
@@ -39,9 +40,22 @@ func (svc *Service) SetRoleLocal(ctx context.Context, c *metadata.SetRole) error
 	return err
 }
 
+// RejoinCopyLocal proposes c on the metadata leader.
+func (svc *Service) RejoinCopyLocal(ctx context.Context, c *metadata.RejoinCopy) error {
+	_, err := svc.propose(ctx, c)
+	return err
+}
+
 // changeRole is the only step of an OpRole.
-func (svc *Service) changeRole(ctx context.Context, s *metadata.Stream) error {
-	if err := svc.sendRole(ctx, s, s.OpenShards()); err != nil {
+func (svc *Service) changeRole(ctx context.Context, s *metadata.Stream) (err error) {
+	if role := s.Settings().Mirror; role.State == mirror.Copying { // only RejoinCopy leads there
+		_, err = svc.each(ctx, s.Shards(), func(shards []*metadata.Shard) shardlog.Command {
+			return shardlog.RejoinShards{Shards: shardIDs(shards), Epoch: role.Epoch}
+		})
+	} else {
+		err = svc.sendRole(ctx, s, s.OpenShards())
+	}
+	if err != nil {
 		return err
 	}
 	return svc.commit(ctx, fault.Finished, &metadata.Opened{Stream: s.ID, First: s.Op.First})

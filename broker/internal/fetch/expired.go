@@ -5,6 +5,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/internal/shardview"
 	"github.com/runnel-io/runnel/broker/shardlog"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/core/spans"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -32,7 +33,7 @@ func findExpired(ctx context.Context, view *shardview.View, skippedCopies bool, 
 		p.Expired, err = view.ExpiredBetween(ctx, req.From, next)
 	}
 	p.UnreadSinceMs = max(req.UnreadSinceMs, p.ArrivedMs)
-	if p.Next > st.LastPosition && !in.earlier && !st.Mirror.Copying() {
+	if p.Next > st.LastPosition && !in.earlier && st.Mirror.Get().State == mirror.Writable { // a stopped shard may rejoin a mirror
 		p.UnreadSinceMs = max(p.UnreadSinceMs, nowMs-inFlightMs)
 	}
 	return err

@@ -111,20 +111,33 @@ func (n gapNamer) Describe(ctx context.Context, list gapList, accepted bool) (de
 		if replica != nil {
 			state, _ = replica.Machine.Shard(g.shard)
 		}
-		if copies := state.Mirror.Get(); g.first <= copies.StoredLast {
-			d.First, d.Last = n.copiedBounds(ctx, replica, &state, g, accepted)
-			if min(g.last, state.LastPosition) <= copies.StoredLast {
-				d.Records = g.records
+		addPut := func(part gap) {
+			for _, piece := range n.splitAtMoves(part) {
+				d.First, d.Last = piece.bounds(state.CreatedSec)
+				d.Records = piece.records
 				described = append(described, d)
+			}
+		}
+		// rest is the part of the gap that follows the runs so far. Only an undivided gap has a number of records.
+		rest, done := g, false
+		for run := range state.Mirror.Runs {
+			if done || run.Empty() || g.first > run.StoredLast || g.last <= run.StoredAfter {
 				continue
 			}
-			// The rest was put after the promotion.
-			described, g.first, g.records = append(described, d), copies.Last.Position+1, 0
-		}
-		for _, piece := range n.splitAtMoves(g) {
-			d.First, d.Last = piece.bounds(state.CreatedSec)
-			d.Records = piece.records
+			part := g
+			if done = min(g.last, state.LastPosition) <= run.StoredLast; !done || g.first <= run.StoredAfter {
+				part.records = 0
+			}
+			if g.first <= run.StoredAfter {
+				addPut(gap{group: g.group, shard: g.shard, first: rest.first, last: run.StoredAfter})
+			}
+			d.First, d.Last = n.copiedBounds(ctx, replica, &state, run, part, accepted)
+			d.Records = part.records
 			described = append(described, d)
+			rest.first, rest.records = run.Last.Position+1, 0
+		}
+		if !done {
+			addPut(rest)
 		}
 	}
 	return described

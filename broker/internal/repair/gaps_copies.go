@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/internal/core/mirror"
 )
@@ -14,21 +15,21 @@ import (
 // neighborTimeout bounds the reads for one report. A neighbor of a gap may be waiting for repair itself.
 const neighborTimeout = 2 * time.Second
 
-// copiedBounds returns sequence numbers around a gap in the records that a mirror has copied, as the Kinesis API
-// shows them. Where it cannot read a neighbor of the gap, the bound is that of all copied records.
-func (n gapNamer) copiedBounds(ctx context.Context, replica *shardgroup.Group, state *shardlog.ShardState, g gap, accepted bool) (first, last string) {
-	view, before, end := n.Views.Of(replica, state), mirror.Place{}, state.Mirror.Last
+// copiedBounds returns sequence numbers around a gap in a run of copied records, as the Kinesis API
+// shows them. Where it cannot read a neighbor of the gap, the bound is that of the run.
+func (n gapNamer) copiedBounds(ctx context.Context, replica *shardgroup.Group, state *shardlog.ShardState, in shardstate.Run, g gap, accepted bool) (first, last string) {
+	view, before, end := n.Views.Of(replica, state), mirror.Place{}, in.Last
 	if g.previous != 0 {
-		before = view.Before(ctx, g.previous, g.previous+1)
+		before = view.Before(ctx, in, g.previous, g.previous+1)
 	} else if accepted { // until then, a search would run into the damage
-		before = view.Before(ctx, 1, g.first)
+		before = view.Before(ctx, in, 1, g.first)
 	}
-	if after, ok := view.After(ctx, g.last); ok {
+	if after, ok := view.After(ctx, in, g.last); ok {
 		end = mirror.Place{Position: after.Previous, Number: addToNumber(after.Number, -1)}
 	}
-	g.first, g.last = max(before.Position+1, state.Mirror.First), end.Position
+	g.first, g.last = max(before.Position+1, in.First), end.Position
 	first, last = g.bounds(state.CreatedSec)
-	if sh, ok := n.shardOf(g); ok && before.Position == 0 {
+	if sh, ok := n.shardOf(g); ok && before.Position == 0 && in.StoredAfter == 0 {
 		first = cmp.Or(sh.OriginStart, first)
 	}
 	return cmp.Or(addToNumber(before.Number, 1), first), cmp.Or(end.Number, last)

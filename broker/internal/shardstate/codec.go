@@ -62,6 +62,7 @@ const (
 	hasMove   = 1
 	hasMirror = 2
 	hasKeep   = 4
+	hasRuns   = 8 // only with hasMirror
 )
 
 // Encode returns the value of the row.
@@ -83,6 +84,10 @@ func (s Row) Encode() []byte {
 		dst[0] += hasKeep
 		dst = putKeep(dst, s.Keep)
 	}
+	if s.Mirror.rejoined() {
+		dst[0] += hasRuns
+		dst = putRuns(dst, s.Mirror)
+	}
 	return dst
 }
 
@@ -91,7 +96,7 @@ func DecodeRow(b []byte) (s Row, err error) {
 	r := staterows.NewReader(b)
 	version := r.Byte()
 	parts := version - staterows.Version
-	if parts > hasMove|hasMirror|hasKeep {
+	if parts > hasMove|hasMirror|hasKeep|hasRuns || parts&(hasMirror|hasRuns) == hasRuns {
 		return s, fmt.Errorf("shard row: version %d is unknown", version)
 	}
 	s.Phase, s.ShardSpec = Phase(r.Byte()), ReadSpec(r)
@@ -107,6 +112,9 @@ func DecodeRow(b []byte) (s Row, err error) {
 	}
 	if parts&hasKeep != 0 {
 		s.Keep = readKeep(r)
+	}
+	if parts&hasRuns != 0 {
+		readRuns(r, s.Mirror)
 	}
 	r.Require(s.Phase >= Prepared && s.Phase <= Deleting || s.Phase == Moved && s.Move != nil)
 	return s, r.End("shard row")

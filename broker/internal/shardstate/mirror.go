@@ -17,11 +17,10 @@ type Mirror struct {
 	State mirror.State `json:"State"`
 	Epoch uint32       `json:"Epoch"`
 
-	First   stream.Position `json:"First"` // the first and last copied records, as readers see them
-	Last    mirror.Place    `json:"Last"`
-	Records uint64          `json:"Records"` // ever copied
-	// StoredLast is the group's position of the last copied record. The shard has only copies up to it.
-	StoredLast stream.Position `json:"StoredLast"`
+	// Run is the latest run of copied records. Only a shard that has rejoined a mirror has Earlier ones.
+	Run
+	Earlier []Run  `json:"Earlier,omitempty"`
+	Records uint64 `json:"Records"` // ever copied
 	// FloorMs is like ShardLife.FloorMs, for the arrival times of the source.
 	FloorMs int64 `json:"FloorMs"`
 }
@@ -40,14 +39,21 @@ func (m *Mirror) Copying() bool { return m != nil && m.State == mirror.Copying }
 // Visible returns the state with the positions and times that readers see.
 func Visible(s ShardState) ShardState {
 	m := s.Mirror
-	if m == nil || m.StoredLast == 0 {
+	if !m.HasCopies() {
 		return s
 	}
 	if s.LastArrivalMs >= s.FloorMs { // the group applies its own floor to the stored times
 		s.FloorMs = m.FloorMs
 	}
-	if s.FirstPosition = m.First; s.LastPosition == m.StoredLast {
-		s.LastPosition, s.LastArrivalMs = m.Last.Position, m.Last.ArrivedMs
+	first, last := m.Oldest(), m.Run
+	if last.Empty() {
+		last = m.Earlier[len(m.Earlier)-1]
+	}
+	if first.StoredAfter == 0 {
+		s.FirstPosition = first.First
+	}
+	if s.LastPosition == last.StoredLast {
+		s.LastPosition, s.LastArrivalMs = last.Last.Position, last.Last.ArrivedMs
 	}
 	return s
 }
@@ -150,7 +156,9 @@ func putMirror(dst []byte, m *Mirror) []byte {
 }
 
 func readMirror(r *staterows.Reader) *Mirror {
-	return &Mirror{State: readState(r), Epoch: r.Uint32(), StoredLast: r.Position(), FloorMs: r.Int64(), Records: r.Uint64(), First: r.Position(), Last: readPlace(r)}
+	m := &Mirror{State: readState(r), Epoch: r.Uint32()}
+	m.StoredLast, m.FloorMs, m.Records, m.First, m.Last = r.Position(), r.Int64(), r.Uint64(), r.Position(), readPlace(r)
+	return m
 }
 
 func readState(r *staterows.Reader) mirror.State {

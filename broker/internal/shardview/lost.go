@@ -3,15 +3,17 @@ package shardview
 import (
 	"context"
 
+	"github.com/runnel-io/runnel/broker/internal/shardstate"
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Before returns the last copied record that it finds stored in [lo, hi), or the zero Place. The stamps of lost
+// Before returns the last record of a run that it finds stored in [lo, hi), or the zero Place. The stamps of lost
 // copies are lost with them, so only their neighbors can show where they were.
-func (v *View) Before(ctx context.Context, lo, hi stream.Position) (last mirror.Place) {
+func (v *View) Before(ctx context.Context, in shardstate.Run, lo, hi stream.Position) (last mirror.Place) {
+	lo = max(lo, in.StoredAfter+1)
 	for at := lo; lo < hi && ctx.Err() == nil; at = lo + (hi-lo)/2 {
-		blocks, _ := v.readStored(ctx, at, 0, 1, 1)
+		blocks, _ := run{v, in}.readStored(ctx, at, 0, 1, 1)
 		if len(blocks) == 0 || blocks[0].Header().First >= hi {
 			hi = at
 			continue
@@ -25,13 +27,13 @@ func (v *View) Before(ctx context.Context, lo, hi stream.Position) (last mirror.
 	return last
 }
 
-// After returns the first copied record that is stored after a position. ok is false if there is none, or if
+// After returns the first record of a run that is stored after a position. ok is false if there is none, or if
 // it cannot be read.
-func (v *View) After(ctx context.Context, stored stream.Position) (_ mirror.Stored, ok bool) {
-	if stored >= v.copies.StoredLast || ctx.Err() != nil {
+func (v *View) After(ctx context.Context, in shardstate.Run, stored stream.Position) (_ mirror.Stored, ok bool) {
+	if stored >= in.StoredLast || ctx.Err() != nil {
 		return mirror.Stored{}, false
 	}
-	blocks, _ := v.readStored(ctx, stored+1, 0, 1, 1)
+	blocks, _ := run{v, in}.readStored(ctx, stored+1, 0, 1, 1)
 	if len(blocks) == 0 {
 		return mirror.Stored{}, false
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // readCopies returns copied records from a position on, or none if all of them have expired.
-func (v *View) readCopies(ctx context.Context, from stream.Position, floorMs int64, maxRecords, maxBytes int) (Result, error) {
+func (v run) readCopies(ctx context.Context, from stream.Position, floorMs int64, maxRecords, maxBytes int) (Result, error) {
 	start, err := v.seek(ctx, from, floorMs)
 	if start.at == 0 {
 		return Result{}, err
@@ -19,7 +19,7 @@ func (v *View) readCopies(ctx context.Context, from stream.Position, floorMs int
 		return Result{}, err
 	}
 	// After an error the reader gets what precedes it, and its next read reports it.
-	if !b.full() && b.end.stored <= v.copies.StoredLast {
+	if !b.full() && b.end.stored <= v.StoredLast {
 		more, _ := v.readStored(ctx, b.end.stored, floorMs, b.records, b.bytes)
 		for _, block := range more {
 			if block, err = v.decode(ctx, block); err != nil || b.add(block, 0) != nil || b.full() {

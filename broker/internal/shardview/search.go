@@ -2,7 +2,6 @@ package shardview
 
 import (
 	"context"
-	"slices"
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/stream"
@@ -16,13 +15,13 @@ type hit struct {
 }
 
 // seek finds the first copied record from a position on that arrived at or after floorMs.
-func (v *View) seek(ctx context.Context, from stream.Position, floorMs int64) (hit, error) {
-	if max(from, 1) > v.copies.Last.Position {
+func (v run) seek(ctx context.Context, from stream.Position, floorMs int64) (hit, error) {
+	if max(from, 1) > v.Last.Position {
 		return hit{}, nil
 	}
 	floorMs = max(floorMs, v.copies.FloorMs)
 	h := v.svc.hints.before(v.id, from)
-	near := from <= v.copies.First || h.next != 0 && from-h.next <= stream.MaxReadRecords
+	near := from <= v.First || h.next != 0 && from-h.next <= stream.MaxReadRecords
 	return v.search(ctx, h.stored, near, floorMs, func(p *mirror.Place) bool {
 		return p.Position >= from && p.ArrivedMs >= floorMs
 	})
@@ -33,12 +32,13 @@ func (v *View) seek(ctx context.Context, from stream.Position, floorMs int64) (h
 //
 // It then steps back from the end, ever further, until it can bisect. A reader of recent records therefore
 // does not depend on old ones, which may be in an object store that is slow or down.
-func (v *View) search(ctx context.Context, lo stream.Position, near bool, floorMs int64, reached func(*mirror.Place) bool) (best hit, _ error) {
-	if !reached(&v.copies.Last) {
+func (v run) search(ctx context.Context, lo stream.Position, near bool, floorMs int64, reached func(*mirror.Place) bool) (best hit, _ error) {
+	if v.Expired || !reached(&v.Last) {
 		return hit{}, nil
 	}
+	lo = max(lo, v.StoredAfter+1)
 	// Every record before lo falls short, and best is the first from hi on.
-	end := v.copies.StoredLast + 1
+	end := v.StoredLast + 1
 	for hi := end; lo < hi; near = false {
 		at := lo
 		if !near {
@@ -85,12 +85,9 @@ func (v *View) searchBlock(ctx context.Context, block stream.Block, reached func
 
 // readStored returns stored blocks of copied records. It passes over those that were stored too early to have
 // any from floorMs on, which may be gone from tiered storage.
-func (v *View) readStored(ctx context.Context, at stream.Position, floorMs int64, maxRecords, maxBytes int) ([]stream.Block, error) {
+func (v run) readStored(ctx context.Context, at stream.Position, floorMs int64, maxRecords, maxBytes int) ([]stream.Block, error) {
 	blocks, _, err := v.group.Machine.ReadContext(ctx, v.id, at, floorMs-mirror.MaxAheadMs, maxRecords, maxBytes)
-	if i := slices.IndexFunc(blocks, func(b stream.Block) bool { return b.Last() > v.copies.StoredLast }); i >= 0 {
-		blocks = blocks[:i]
-	}
-	return blocks, err
+	return upTo(blocks, v.StoredLast), err
 }
 
 // decode decrypts and expands a stored block.

@@ -5,6 +5,7 @@ package shardview
 
 import (
 	"context"
+	"slices"
 
 	"github.com/runnel-io/runnel/broker/internal/encryption"
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
@@ -31,14 +32,22 @@ type View struct {
 	svc    *Service
 	group  *shardgroup.Group
 	id     stream.ShardID
-	copies shardstate.Mirror
-	// onlyCopies is also set for a prepared shard, which may become a copy during a read.
-	onlyCopies bool
+	copies *shardstate.Mirror // may be nil
+	last   stream.Position    // of the shard in that state
+	// noLaterPuts says that no record which was put follows the last run. It is also set for a prepared shard,
+	// which may become a copy during a read.
+	noLaterPuts bool
 }
 
 // Of returns the view of a shard whose state in g is st.
 func (svc *Service) Of(g *shardgroup.Group, st *shardlog.ShardState) View {
-	return View{svc, g, st.ID, st.Mirror.Get(), st.Mirror.Copying() || st.Phase == shardlog.Prepared}
+	return View{svc, g, st.ID, st.Mirror, st.LastPosition, st.Mirror.Copying() || st.Phase == shardlog.Prepared}
+}
+
+// run is a run of copied records in a view.
+type run struct {
+	*View
+	shardstate.Run
 }
 
 // Result is the result of a read.
@@ -46,39 +55,87 @@ type Result struct {
 	Blocks  []stream.Block
 	Origins [][]stream.Origin // empty, or an entry for each block
 	Next    stream.Position
-	// SkippedCopies means that copied records between the start of the read and Blocks have expired.
+	// SkippedCopies means that records between the start of the read and Blocks have expired, of which the last
+	// was copied or was followed by a run of copies.
 	SkippedCopies bool
 }
 
 // Read is like shardlog.Machine.Read. Blocks of copied records are neither sealed nor compressed.
 func (v *View) Read(ctx context.Context, from stream.Position, floorMs int64, maxRecords, maxBytes int) (r Result, err error) {
-	if from = max(from, 1); from <= v.copies.Last.Position {
-		if r, err = v.readCopies(ctx, from, floorMs, maxRecords, maxBytes); err != nil || len(r.Blocks) > 0 {
-			return r, err
+	from = max(from, 1)
+	next, stored, skipped := from, from, false
+	for copies := range v.copies.Runs {
+		if next <= copies.Last.Position {
+			if r, err = (run{v, copies}).read(ctx, next, stored, floorMs, maxRecords, maxBytes); err != nil || len(r.Blocks) > 0 {
+				r.SkippedCopies = r.SkippedCopies || skipped
+				return r, err
+			}
+			next, skipped = copies.Last.Position+1, true
 		}
-		from, r.SkippedCopies = v.copies.Last.Position+1, true
+		stored = max(next, copies.StoredLast+1)
 	}
-	if r.Next = from; v.onlyCopies {
+	if r = (Result{Next: next, SkippedCopies: skipped}); v.noLaterPuts {
 		return r, nil
 	}
-	stored := v.afterCopies(from)
-	blocks, next, err := v.group.Machine.ReadContext(ctx, v.id, stored, floorMs, maxRecords, maxBytes)
-	if next > stored {
-		r.Blocks, r.Next = blocks, next
+	blocks, after, err := v.group.Machine.ReadContext(ctx, v.id, stored, floorMs, maxRecords, maxBytes)
+	if after <= stored {
+		return r, err
 	}
+	// If the shard has rejoined a mirror since the view's state, the blocks may be copies.
+	if v.copies != nil || after > v.last+1 {
+		if now, _ := v.group.Machine.Shard(v.id); now.Mirror != nil && now.Mirror.Last != v.copies.Get().Last {
+			*v = v.svc.Of(v.group, &now)
+			return v.Read(ctx, from, floorMs, maxRecords, maxBytes)
+		}
+	}
+	r.Blocks, r.Next = blocks, after
 	return r, err
 }
 
-// afterCopies returns the group's position for one that follows the copied records. Records that were put
-// after the promotion have only one position, which exceeds both positions of every copy.
-func (v *View) afterCopies(p stream.Position) stream.Position { return max(p, v.copies.StoredLast+1) }
+// read returns the first records from a position on, up to the end of the run. Those that were put before the
+// run are read from the group's position stored.
+func (v run) read(ctx context.Context, from, stored stream.Position, floorMs int64, maxRecords, maxBytes int) (Result, error) {
+	blocks, err := v.readPut(ctx, stored, floorMs, maxRecords, maxBytes)
+	switch {
+	case err != nil:
+		return Result{}, err
+	case len(blocks) > 0:
+		return Result{Blocks: blocks, Next: blocks[len(blocks)-1].Last() + 1}, nil
+	}
+	return v.readCopies(ctx, from, floorMs, maxRecords, maxBytes)
+}
 
-// ExpiredBetween is like shardlog.Machine.ExpiredBetween, but leaves copied records to Result.SkippedCopies.
+// readPut returns the blocks that precede the run, from a position after the previous run on.
+func (v run) readPut(ctx context.Context, stored stream.Position, floorMs int64, maxRecords, maxBytes int) ([]stream.Block, error) {
+	if stored > v.StoredAfter {
+		return nil, nil
+	}
+	blocks, _, err := v.group.Machine.ReadContext(ctx, v.id, stored, floorMs, maxRecords, maxBytes)
+	return upTo(blocks, v.StoredAfter), err
+}
+
+// upTo removes the blocks that are stored after a position.
+func upTo(blocks []stream.Block, last stream.Position) []stream.Block {
+	if i := slices.IndexFunc(blocks, func(b stream.Block) bool { return b.Last() > last }); i >= 0 {
+		return blocks[:i]
+	}
+	return blocks
+}
+
+// ExpiredBetween is like shardlog.Machine.ExpiredBetween, for a read without Result.SkippedCopies.
 func (v *View) ExpiredBetween(ctx context.Context, from, next stream.Position) (stream.ExpiredRange, error) {
-	if v.onlyCopies || next <= v.copies.Last.Position+1 {
+	stored, isPut := from, !v.noLaterPuts
+	for copies := range v.copies.Runs {
+		if next <= copies.Last.Position {
+			isPut = next <= copies.StoredAfter
+			break
+		}
+		stored = max(stored, copies.StoredLast+1, copies.Last.Position+1)
+	}
+	if !isPut || next <= stored {
 		return stream.ExpiredRange{}, nil
 	}
-	expired, err := v.group.Machine.ExpiredBetween(ctx, v.id, v.afterCopies(from), next)
+	expired, err := v.group.Machine.ExpiredBetween(ctx, v.id, stored, next)
 	if expired.Next != 0 {
 		expired.From = from
 	}
@@ -87,7 +144,7 @@ func (v *View) ExpiredBetween(ctx context.Context, from, next stream.Position) (
 
 // SeekTime is like shardlog.Machine.SeekTime.
 func (v *View) SeekTime(ctx context.Context, ms int64) (stream.Position, error) {
-	if !v.onlyCopies && v.copies.StoredLast == 0 {
+	if !v.noLaterPuts && v.copies == nil {
 		return v.group.Machine.SeekTimeContext(ctx, v.id, ms)
 	}
 	r, err := v.Read(ctx, 1, ms, 1, 1)
@@ -100,12 +157,16 @@ func (v *View) SeekTime(ctx context.Context, ms int64) (stream.Position, error) 
 // SeekNumber returns the position of the first record whose foreign number is at least the given one, or
 // greater if after is set. Records without such a number follow all that have one.
 func (v *View) SeekNumber(ctx context.Context, number string, after bool, floorMs int64) (stream.Position, error) {
-	hit, err := v.search(ctx, 1, false, floorMs, func(p *mirror.Place) bool {
+	if !v.copies.HasCopies() || v.copies.Oldest().StoredAfter != 0 {
+		return 1, nil
+	}
+	oldest := run{v, v.copies.Oldest()}
+	hit, err := oldest.search(ctx, 1, false, floorMs, func(p *mirror.Place) bool {
 		order := mirror.CompareNumbers(p.Number, number)
 		return p.Number == "" || order > 0 || order == 0 && !after
 	})
 	if hit.at == 0 {
-		return v.copies.Last.Position + 1, err
+		return oldest.Last.Position + 1, err
 	}
 	return hit.record.Position, nil
 }
@@ -113,19 +174,27 @@ func (v *View) SeekNumber(ctx context.Context, number string, after bool, floorM
 // Stored returns a position of the group from which it has the records of a read. If the first of them is a
 // copy, arrivedMs is its time at the source, and otherwise 0.
 func (v *View) Stored(ctx context.Context, from stream.Position, floorMs int64) (at stream.Position, arrivedMs int64, err error) {
-	hit, err := v.seek(ctx, from, floorMs)
-	switch {
-	case hit.at != 0 || err != nil:
-		return hit.at, hit.record.ArrivedMs, err
-	case v.onlyCopies:
+	at = from
+	for copies := range v.copies.Runs {
+		if in := (run{v, copies}); from <= copies.Last.Position {
+			if blocks, err := in.readPut(ctx, at, floorMs, 1, 1); err != nil || len(blocks) > 0 {
+				return at, 0, err
+			}
+			if hit, err := in.seek(ctx, from, floorMs); hit.at != 0 || err != nil {
+				return hit.at, hit.record.ArrivedMs, err
+			}
+		}
+		at = max(from, copies.StoredLast+1)
+	}
+	if v.noLaterPuts {
 		return stream.MaxPosition, 0, nil
 	}
-	return v.afterCopies(from), 0, nil
+	return at, 0, nil
 }
 
 // StoredFloorMs returns the floor that shardstate.Visible has replaced, or 0.
 func (v *View) StoredFloorMs() int64 {
-	if v.copies.StoredLast == 0 {
+	if !v.copies.HasCopies() {
 		return 0
 	}
 	st, _ := v.group.Machine.Shard(v.id)

@@ -89,6 +89,12 @@ func (svc *Service) Progress(ctx context.Context, id stream.StreamID, indexes ..
 		shards = svc.readable(s)
 	}
 	all, err := svc.progress(ctx, shards)
+	if s.Op != nil && s.Op.Kind == metadata.OpRole && s.Settings().Mirror.State == mirror.Copying {
+		for index, p := range all { // some shards may not know yet that they have rejoined
+			p.Copied = p.Last
+			all[index] = p
+		}
+	}
 	return sorting.Sorted(maps.Values(all), func(a, b mirror.Progress) int { return cmp.Compare(a.Shard, b.Shard) }), err
 }
 
@@ -106,7 +112,9 @@ func (svc *Service) progress(ctx context.Context, shards []*metadata.Shard) (map
 		heads[sh.Group] = append(heads[sh.Group], sh.ID)
 		if s, ok := svc.meta.StreamByID(sh.ID.Stream); ok && s.Settings().Mirror.Copied() && sh.History != nil {
 			for _, group := range sh.History.Former {
-				former[group] = append(former[group], sh.ID)
+				if group != sh.Group {
+					former[group] = append(former[group], sh.ID)
+				}
 			}
 		}
 	}
@@ -115,10 +123,11 @@ func (svc *Service) progress(ctx context.Context, shards []*metadata.Shard) (map
 		return nil, err
 	}
 	return all, svc.askGroups(ctx, former, false, func(p mirror.Progress) {
-		if head := all[p.Shard]; p.Copied.Position != 0 {
-			head.Copied, head.CopiedRecords = p.Copied, p.CopiedRecords
-			all[p.Shard] = head
+		head := all[p.Shard]
+		if head.CopiedRecords += p.CopiedRecords; p.Copied.Position >= head.Copied.Position {
+			head.Copied = p.Copied
 		}
+		all[p.Shard] = head
 	})
 }
 

@@ -53,6 +53,7 @@ func New(deps Deps) *Service {
 	cluster.Handle(c, callReshard, svc.handleReshard)
 	cluster.Handle(c, callProgress, svc.handleProgress)
 	cluster.Handle(c, callRole, svc.handleRole)
+	cluster.Handle(c, callRejoin, svc.handleRejoin)
 	return svc
 }
 

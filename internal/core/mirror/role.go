@@ -5,8 +5,8 @@ import "github.com/runnel-io/runnel/stream"
 // Role is a stream's part in a mirror. It is one of the stream's settings, and zero for most streams.
 type Role struct {
 	State State `json:"state"`
-	// Mirror is the ID of the mirror that created the stream, and Source is the Identity of the original.
-	// Both stay after a promotion.
+	// Mirror is the ID of the mirror that created the stream or that it last rejoined, and Source is the Identity
+	// of the original. Both stay after a promotion.
 	Mirror string `json:"mirror,omitempty"`
 	Source string `json:"source,omitempty"`
 	// StoppedBy names the mirror that has stopped the stream. It is empty for an operator of this cluster.
@@ -25,7 +25,7 @@ const (
 	Stopped        // nobody, because a copy in another cluster takes its place
 )
 
-// Copied reports whether a mirror created the stream. The positions and arrival times of its copied records
+// Copied reports whether a mirror has filled the stream. The positions and arrival times of its copied records
 // are ordered only within each shard, not across the shards of a data group.
 func (r Role) Copied() bool { return r.Mirror != "" }
 

@@ -38,6 +38,13 @@ type Streams interface {
 	// AllowWrites reverses StopWrites.
 	AllowWrites(ctx context.Context, id stream.StreamID, by string) error
 
+	// Rejoin makes a stopped stream the copy of the stream that has taken its place. It keeps its records, and
+	// takes the copies that follow them. The caller must have checked that the other stream continues from
+	// exactly those records. It fails with CodeFenced if the stream's role has changed since that check.
+	Rejoin(ctx context.Context, r Rejoin) error
+	// CheckRejoin fails if the cluster's format version does not allow Rejoin.
+	CheckRejoin(ctx context.Context) error
+
 	// Describe describes a stream of this cluster as a source.
 	Describe(ctx context.Context, name string) (Local, error)
 }
@@ -48,6 +55,14 @@ type Create struct {
 	// Stream has the copy's name as the broker knows it, a local KeyID or none, and only the first shards,
 	// which must cover each hash key once. WarmMiBps, Monitored, Policy and Consumers are not applied.
 	Stream Stream `json:"stream"`
+}
+
+// Rejoin names a stopped stream and its new source.
+type Rejoin struct {
+	Stream stream.StreamID `json:"stream"`
+	Epoch  uint32          `json:"epoch"`  // of its role
+	Mirror string          `json:"mirror"` // as in Role
+	Source string          `json:"source"`
 }
 
 // Append carries consecutive records of a shard.
@@ -73,7 +88,7 @@ const (
 type Progress struct {
 	Shard   uint32 `json:"shard"`
 	Last    Place  `json:"last"`
-	Copied  Place  `json:"copied"`  // the last copied record, which is Last until the promotion
+	Copied  Place  `json:"copied"`  // the last record that the source has too, which is Last until the promotion
 	Records uint64 `json:"records"` // ever stored in this cluster
 	Closed  bool   `json:"closed,omitempty"`
 	// CompleteMs is as in Append, for an open shard of a copy. It can go back when the leader changes.
