@@ -35,7 +35,19 @@ type Options struct {
 	Quotas bool
 	// KeepExpired serves records and shards beyond the retention period.
 	KeepExpired bool
+	// ExpiredNumbers is what a reader gets that starts at a number which has expired.
+	ExpiredNumbers Outcome
 }
+
+// Outcome is a response that the API leaves open. Users of AWS have reported each.
+type Outcome int
+
+// The outcomes of a read from an expired number.
+const (
+	Continue Outcome = iota // with the oldest record
+	Reject                  // with InvalidArgumentException
+	Stall                   // with empty pages that stay a retention period behind
+)
 
 // Wild returns a random mix of all freedoms.
 func Wild(seed uint64) Options {
@@ -44,6 +56,6 @@ func Wild(seed uint64) Options {
 		Seed: seed, Numbers: []Numbers{Arbitrary, Arbitrary, Arbitrary, Published}[rng.IntN(4)], QueueCount: rng.IntN(2) == 0,
 		Disorder:        []time.Duration{0, 2 * time.Second, time.Minute}[rng.IntN(3)],
 		FirstEmptyPages: rng.IntN(3), EmptyRun: []int{0, 5, 60}[rng.IntN(3)], ShortPages: rng.IntN(4) > 0,
-		Faults: []float64{0, 0.02, 0.1}[rng.IntN(3)], Quotas: rng.IntN(2) == 0,
+		Faults: []float64{0, 0.02, 0.1}[rng.IntN(3)], Quotas: rng.IntN(2) == 0, ExpiredNumbers: Outcome(rng.IntN(3)),
 	}
 }

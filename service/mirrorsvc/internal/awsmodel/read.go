@@ -24,6 +24,9 @@ type position struct {
 // place is where a reader is in a shard's log, and how many empty pages it gets before it moves on.
 type place struct{ next, emptyPages int }
 
+// forever is a number of empty pages.
+const forever = -1
+
 func (st *Stream) shard(id string) *shard {
 	if i := slices.IndexFunc(st.shards, func(sh *shard) bool { return ShardID(sh.index) == id && !sh.expired }); i >= 0 {
 		return st.shards[i]
@@ -46,14 +49,17 @@ func (st *Stream) seek(sh *shard, p position) (at place, ok bool) {
 		return at, true
 	case "AT_SEQUENCE_NUMBER", "AFTER_SEQUENCE_NUMBER":
 		for i, e := range sh.log {
-			if e.record != nil && e.record.Number == p.SequenceNumber && p.Type == "AT_SEQUENCE_NUMBER" {
+			if e.number.String() != p.SequenceNumber && e.continuation.String() != p.SequenceNumber {
+				continue
+			}
+			if at.next = i + 1; e.record != nil && e.record.Number == p.SequenceNumber && p.Type == "AT_SEQUENCE_NUMBER" {
 				at.next = i
-				return at, true
 			}
-			if e.number.String() == p.SequenceNumber || e.continuation.String() == p.SequenceNumber {
-				at.next = i + 1
-				return at, true
+			outcome := st.service.options.ExpiredNumbers
+			if i < sh.trimmed && outcome == Stall {
+				at.emptyPages = forever
 			}
+			return at, i >= sh.trimmed || outcome != Reject
 		}
 		if sh.end != nil && p.SequenceNumber == sh.end.String() {
 			return place{next: len(sh.log)}, true
@@ -113,6 +119,9 @@ func (s *Service) getRecords(in *request) any {
 func (st *Stream) read(sh *shard, at *place, limit int) (page Object, size int, ended bool) {
 	s, records := st.service, []Object{}
 	at.next = min(max(at.next, sh.trimmed), len(sh.log))
+	if at.emptyPages == forever {
+		return Object{"Records": records, "MillisBehindLatest": st.retention.Milliseconds()}, 0, false
+	}
 	if at.emptyPages > 0 {
 		at.emptyPages--
 		return Object{"Records": records, "MillisBehindLatest": max(st.behindMs(sh, at.next), 1)}, 0, false

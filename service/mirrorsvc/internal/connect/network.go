@@ -15,6 +15,7 @@ import (
 	"github.com/runnel-io/runnel/auth/awsarn"
 	"github.com/runnel-io/runnel/delivery/reach"
 	"github.com/runnel-io/runnel/delivery/secrets"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/definition"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/runnelsource"
 )
@@ -29,6 +30,8 @@ type Network struct {
 	Dial    func(ctx context.Context, address string) (net.Conn, error) // replaces TCP in tests
 	AWS     aws.CredentialsProvider
 	Secrets *secrets.Directory
+	// Copied returns a shard of a mirror's copy, as kinesissource.Config.Copied does.
+	Copied func(m *definition.Mirror, name string, shard uint32) (mirror.Shard, bool)
 }
 
 // dial makes every connection of a mirror.

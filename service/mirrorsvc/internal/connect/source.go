@@ -80,6 +80,9 @@ func (n *Network) Open(m *definition.Mirror) (*Source, error) {
 	kinesis := kinesissource.Config{
 		Endpoint: m.Spec.From, Region: m.Spec.SourceRegion, HTTP: s.HTTP, Credentials: cfg.Credentials, Share: m.Spec.ReadShare, CreatedMs: m.CreatedMs,
 	}
+	if n.Copied != nil {
+		kinesis.Copied = func(name string, shard uint32) (mirror.Shard, bool) { return n.Copied(m, name, shard) }
+	}
 	if m.Spec.FanOut {
 		kinesis.Consumer = ConsumerPrefix + m.ID
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/connect"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/cursor"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/definition"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/status"
 )
@@ -66,13 +67,18 @@ func (c *copier) persist(ctx context.Context, attempt func() error) {
 				_ = c.Store.Stop(ctx, m, c.stream.Name, stop) // the next attempt finds the same cause
 			}
 		}
-		if !errors.Is(err, jobs.ErrFenced) {
-			c.report(func(s *status.Shard) { s.Problem, s.CaughtUp = definition.Text(err), false })
-		}
-		c.failures++
-		pause := retry.Backoff(minBackoff, maxBackoff, c.failures)
-		retry.Sleep(ctx, pause/2+rand.N(pause/2))
+		c.backOff(ctx, err)
 	}
+}
+
+// backOff reports a failure, and waits before the next attempt.
+func (c *copier) backOff(ctx context.Context, err error) {
+	if !errors.Is(err, jobs.ErrFenced) {
+		c.report(func(s *status.Shard) { s.Problem, s.CaughtUp = definition.Text(err), false })
+	}
+	c.failures++
+	pause := retry.Backoff(minBackoff, maxBackoff, c.failures)
+	retry.Sleep(ctx, pause/2+rand.N(pause/2))
 }
 
 // current returns the latest version of the mirror, or nil if the copier is about to be stopped.
@@ -96,6 +102,10 @@ func (c *copier) copyToEnd(ctx context.Context, source *connect.Source, since ti
 	c.report(func(s *status.Shard) { s.QuietMs = c.Env.Now().UnixMilli() })
 	for {
 		page, err := reader.Next(ctx)
+		if err != nil && ctx.Err() == nil && cursor.Resumable(reader, err) {
+			c.backOff(ctx, err)
+			continue
+		}
 		if err != nil {
 			return definition.StopIfInvalid(err)
 		}
@@ -132,7 +142,8 @@ func (c *copier) open(ctx context.Context, source *connect.Source, since time.Ti
 	last = progress[0].Copied
 	reader := source.Open(described, c.shard.ID.Index, last, c.memory)
 	completeMs := max(marks[c.stream.Copy], progress[0].CompleteMs)
-	c.floorMs = max(c.floorMs, progress[0].CompleteMs)
+	// The group forgets its watermark when its leader changes, but the mark is stored.
+	c.floorMs = max(c.floorMs, completeMs)
 	// An earlier mark says only when the stream began, which would make its expired past look like a gap.
 	if r, ok := reader.(interface{ ResumeFrom(completeMs int64) }); ok && completeMs > c.shard.OpenedMs {
 		r.ResumeFrom(completeMs)

@@ -43,8 +43,22 @@ type Pool struct {
 	records, bytes *prometheus.CounterVec
 }
 
-// NewPool returns a pool that does nothing until Run.
+// copiedShard returns how a shard of a mirror's copy is numbered.
+func (d Deps) copiedShard(m *definition.Mirror, name string, index uint32) (mirror.Shard, bool) {
+	local, ok := d.Env.Broker.Cluster().Metadata().StreamByID(d.Env.Broker.Incarnation(d.Store.LocalName(m, name)))
+	if !ok || local.Settings().Mirror.Mirror != m.ID {
+		return mirror.Shard{}, false
+	}
+	sh, ok := local.Shard(index)
+	if !ok {
+		return mirror.Shard{}, false
+	}
+	return mirror.Shard{Index: index, CreatedSec: sh.CreatedSec, StartNumber: sh.OriginStart}, true
+}
+
+// NewPool returns a pool that does nothing until Run. It lets deps.Sources see the shards of the copies.
 func NewPool(deps Deps) *Pool {
+	deps.Sources.Copied = deps.copiedShard
 	counter := func(name, help string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, []string{"mirror", "stream"})
 	}

@@ -67,13 +67,22 @@ func (c *Cursor) Peek(ctx context.Context) (*mirror.Record, error) {
 			c.page, c.Expired, failures = page, c.Expired || page.Expired != nil, 0
 			continue
 		}
-		c.Close()
+		if !Resumable(c.reader, err) {
+			c.Close()
+		}
 		failures++
 		if !stream.CodeOf(err).Retryable() || failures == maxAttempts || !retry.Sleep(ctx, retry.Backoff(100*time.Millisecond, 5*time.Second, failures)) {
+			c.Close()
 			return nil, err
 		}
 	}
 	return &c.page.Records[0], nil
+}
+
+// Resumable reports whether a reader can continue after an error of Next, which most cannot.
+func Resumable(r mirror.Reader, err error) bool {
+	resumable, ok := r.(interface{ Resumable() bool })
+	return ok && stream.CodeOf(err).Retryable() && resumable.Resumable()
 }
 
 // Encrypted reports whether the current record, or one near it, is stored encrypted.

@@ -56,6 +56,7 @@ func (s *Source) Describe(ctx context.Context, name string) (mirror.Stream, erro
 			return d, err
 		}
 		r.policy.latest.Store(nil)
+		r.product.latest.Store(nil)
 	}
 	return mirror.Stream{}, unavailable("the creation time of the source's stream %s keeps changing", name)
 }
@@ -63,7 +64,11 @@ func (s *Source) Describe(ctx context.Context, name string) (mirror.Stream, erro
 // describe reads the summary last, so that its identity vouches for the other parts.
 func (r *remote) describe(ctx context.Context, before *summary) (mirror.Stream, error) {
 	d := mirror.Stream{Name: r.name}
-	listed, err := r.listShards(ctx)
+	var source product
+	listed, err := r.listShards(ctx, fresh)
+	if err == nil {
+		source, err = r.recognize(ctx, listed)
+	}
 	if err == nil {
 		d.Tags, err = r.tags(ctx)
 	}
@@ -80,7 +85,7 @@ func (r *remote) describe(ctx context.Context, before *summary) (mirror.Stream, 
 	if err != nil {
 		return d, unavailable("the source has stream %s, but %v", r.name, err)
 	}
-	if d.Shards, err = resolveShards(listed, s.isRunnel()); err != nil {
+	if d.Shards, err = r.resolveShards(listed, source, s.StreamCreationTimestamp.ms()); err != nil {
 		return d, stream.Errorf(stream.CodeOf(err), "cannot copy stream %s: %w", r.name, err)
 	}
 	s.settings(&d)

@@ -7,9 +7,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// startGrace is how long a new mirror may take to reach a shard's oldest record. On a stream that is
-// older than its retention, records expire all the time, also while the mirror starts.
-const startGrace = 10 * time.Minute
+// startGrace is how long a new mirror may take for its first read of a shard before that alone is a possible gap.
+const startGrace = time.Minute
 
 // expiry detects records that expired unread. Kinesis skips them silently and its numbers are not
 // consecutive, so a gap is reported unless one of these facts rules it out:
@@ -31,8 +30,8 @@ func (e *expiry) wantsProof(t *target) bool { return e.hadRecords && t.nearHoriz
 // check returns the possible gap between after and page. restarted means that the feed was asked for the record
 // at after, and repeated that the source returned it.
 func (e *expiry) check(t *target, after mirror.Place, page *mirror.Page, restarted, repeated bool) (gap *mirror.Gap) {
-	if !e.started && e.readToMs == 0 && e.mirrorCreatedMs != 0 && time.Since(time.UnixMilli(e.mirrorCreatedMs)) > startGrace {
-		e.readToMs = e.openedMs
+	if e.readToMs == 0 && e.mirrorCreatedMs != 0 {
+		e.checkStart(t, page)
 	}
 	e.started, e.hadRecords = true, len(page.Records) > 0
 	missing := restarted && !repeated
@@ -58,6 +57,22 @@ func (e *expiry) check(t *target, after mirror.Place, page *mirror.Page, restart
 	}
 	e.advance(t, page)
 	return gap
+}
+
+// checkStart looks for records that the source had when the mirror was created, and that expired before the first
+// read. Any stream that is older than its retention can have lost some, so there must be a sign of it: the oldest
+// record is about to expire, or the read is late.
+func (e *expiry) checkStart(t *target, page *mirror.Page) {
+	created := time.UnixMilli(e.mirrorCreatedMs)
+	owedMs := max(e.openedMs, t.sourceMs(created.Add(-time.Duration(t.current.RetentionPeriodHours)*time.Hour)))
+	suspect := !e.started && time.Since(created) > startGrace
+	if len(page.Records) > 0 {
+		firstMs := page.Records[0].ArrivedMs
+		suspect = firstMs > owedMs && (suspect || t.nearHorizon(firstMs))
+	}
+	if suspect {
+		e.readToMs = owedMs
+	}
 }
 
 func (e *expiry) advance(t *target, page *mirror.Page) {

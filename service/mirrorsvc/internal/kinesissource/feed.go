@@ -19,11 +19,18 @@ const (
 
 // feed is a way to fetch a shard's records: polling or a subscription.
 type feed interface {
-	// next returns the next batch. A feed that has no position at the source starts at target.last, inclusive.
+	// next returns the next batch. It continues at target.at, or else at target.start, inclusive.
 	next(ctx context.Context) (*batch, error)
 	// rewind asks the feed to drop its position, if that is cheap.
 	rewind()
+	// close releases the feed's connection. A later call of next makes a new one.
 	close()
+}
+
+// bookmark is a feed's position at the source. It can be many empty pages ahead of the last record.
+type bookmark struct {
+	token     string // a shard iterator or a continuation number; empty for none
+	restarted bool   // the next record is target.last, unless it has expired
 }
 
 // target is the state that a reader shares with its feed.
@@ -31,11 +38,22 @@ type target struct {
 	*remote
 	shard   mirror.Shard
 	current *summary
-	last    string        // the sequence number of the last record that was read; empty before the first
-	skew    time.Duration // the source's clock minus ours; up to a second too low
+	last    string // the sequence number of the last record that was read; empty before the first
+	at      bookmark
+	// fromOldest makes a feed without a bookmark start at the oldest record, because last has expired.
+	fromOldest bool
+	skew       time.Duration // the source's clock minus ours; up to a second too low
 
 	memory mirror.Budget
 	held   int64
+}
+
+// start returns where a feed without a bookmark begins: at a number, or else at the oldest record.
+func (t *target) start() (number string) {
+	if t.fromOldest {
+		return ""
+	}
+	return t.last
 }
 
 func (t *target) quota(operation string) quota { return quota{operation, t.name, t.shard.Index} }

@@ -25,10 +25,14 @@ type pacer struct {
 	pruned time.Time
 }
 
-// maxThrottled attempts outlast the five seconds for which another reader's 10 MiB block a shard.
-const maxThrottled = 7
+const (
+	// maxThrottled attempts outlast the five seconds for which another reader's 10 MiB block a shard.
+	maxThrottled = 7
+	// maxFailed is the number of attempts that AWS's SDKs make.
+	maxFailed = 3
+)
 
-// do runs call in its turn, and repeats it with backoff while the source throttles it.
+// do runs call in its turn, and repeats it with backoff while the source throttles it or reports a fault of its own.
 func (p *pacer) do(ctx context.Context, q quota, interval time.Duration, call func() error) error {
 	for attempt := 1; ; attempt++ {
 		if err := retry.Wait(ctx, p.reserve(q, interval)); err != nil {
@@ -36,7 +40,8 @@ func (p *pacer) do(ctx context.Context, q quota, interval time.Duration, call fu
 			return interrupted(err)
 		}
 		err := call()
-		if !awsjson.Throttled(err) || attempt == maxThrottled {
+		again := awsjson.Throttled(err) && attempt < maxThrottled || awsjson.Is(err, "InternalFailure", "ServiceUnavailable") && attempt < maxFailed
+		if !again {
 			return err
 		}
 		// Jitter keeps two readers with the same period from colliding each time.

@@ -30,15 +30,13 @@ const maxLimit = stream.MaxReadRecords - 1
 type poller struct {
 	*target
 	share     float64
-	iterator  string
-	restarted bool // the next record is target.last, unless it has expired
 	limit     int
 	idleUntil time.Time
 }
 
 func newPoller(t *target, share float64) *poller { return &poller{target: t, share: share, limit: 1} }
 
-func (p *poller) rewind() { p.iterator = "" }
+func (p *poller) rewind() { p.at.token = "" }
 func (p *poller) close()  {}
 
 func (p *poller) interval() time.Duration { return seconds(1 / (readsPerSec * p.share)) }
@@ -55,7 +53,7 @@ func (p *poller) next(ctx context.Context) (*batch, error) {
 		b, err := p.read(ctx)
 		switch {
 		case awsjson.Is(err, "ExpiredIterator", "InvalidArgument") && !renewed:
-			p.iterator, renewed = "", true
+			p.at.token, renewed = "", true
 			continue
 		case errors.Is(err, awsjson.ErrTooLarge) && limit > 1: // emulators ignore the limit of 10 MiB
 			p.limit, shrunk = max(limit/limitGrowth, 1), true
@@ -81,8 +79,8 @@ func (p *poller) advance(ctx context.Context, b *batch) (*batch, error) {
 	if p.last == "" && len(b.Records) == 0 && !b.ended() && p.current.mayBeKinesalite() {
 		return p.awaitFirstRecord(ctx, b)
 	}
-	b.restarted, p.iterator = p.restarted, b.NextShardIterator
-	p.restarted = b.scanning() && p.restarted
+	b.restarted, p.at.token = p.at.restarted, b.NextShardIterator
+	p.at.restarted = b.scanning() && p.at.restarted
 	return b, nil
 }
 
@@ -95,7 +93,7 @@ func (p *poller) awaitFirstRecord(ctx context.Context, empty *batch) (*batch, er
 	}
 	more := len(later.Records) > 0
 	if later.ended() {
-		again, err := p.get(ctx, p.iterator, 1)
+		again, err := p.get(ctx, p.at.token, 1)
 		if err != nil {
 			return nil, err
 		}
@@ -120,11 +118,11 @@ func (p *poller) adjustLimit(b *batch) {
 }
 
 func (p *poller) ensureIterator(ctx context.Context) error {
-	if p.iterator != "" {
+	if p.at.token != "" {
 		return nil
 	}
 	in := input{"StreamName": p.name, "ShardId": stream.ShardName(p.shard.Index), "ShardIteratorType": "TRIM_HORIZON"}
-	if p.last != "" {
+	if p.start() != "" {
 		in["ShardIteratorType"], in["StartingSequenceNumber"] = "AT_SEQUENCE_NUMBER", p.last
 	}
 	var out struct{ ShardIterator string }
@@ -134,15 +132,15 @@ func (p *poller) ensureIterator(ctx context.Context) error {
 	if err == nil && out.ShardIterator == "" {
 		return unavailable("the source's response has no ShardIterator")
 	}
-	p.iterator, p.restarted = out.ShardIterator, p.last != ""
+	p.at.token, p.at.restarted = out.ShardIterator, p.last != ""
 	return err
 }
 
 func (p *poller) read(ctx context.Context) (*batch, error) {
-	if p.restarted {
-		return p.get(ctx, p.iterator, p.limit+1) // the first record is a repeat
+	if p.at.restarted {
+		return p.get(ctx, p.at.token, p.limit+1) // the first record is a repeat
 	}
-	return p.get(ctx, p.iterator, p.limit)
+	return p.get(ctx, p.at.token, p.limit)
 }
 
 // get calls GetRecords in its turn, and delays the shard's next call by what the bytes cost.

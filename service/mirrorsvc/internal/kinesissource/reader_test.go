@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/awsmodel"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -17,7 +18,7 @@ var oldest mirror.Place
 
 func TestCopierAndVerifyShareHalfOfTheQuota(t *testing.T) {
 	for _, size := range []int{10 << 10, 768 << 10} {
-		simulate(t, func(t *testing.T, f *fake) {
+		simulate(t, func(t *testing.T, f *model) {
 			count := 3 << 20 / size
 			f.put(count, size)
 			s := f.source(Config{})
@@ -29,15 +30,15 @@ func TestCopierAndVerifyShareHalfOfTheQuota(t *testing.T) {
 			}
 			running.Wait()
 			took := time.Since(start).Seconds()
-			if rate := 6 / took; rate > 1 || rate < 0.4 || float64(f.calls["GetRecords"]-1)/took > 2.5 || f.largestRead > max(size, 420<<10) {
-				t.Errorf("%.2f MiB/s in %d calls of up to %d bytes in %.1f s", rate, f.calls["GetRecords"], f.largestRead, took)
+			if rate := 6 / took; rate > 1 || rate < 0.4 || float64(f.Calls()["GetRecords"]-1)/took > 2.5 || f.LargestRead() > max(size, 420<<10) {
+				t.Errorf("%.2f MiB/s in %d calls of up to %d bytes in %.1f s", rate, f.Calls()["GetRecords"], f.LargestRead(), took)
 			}
 		})
 	}
 }
 
 func TestReadersShareControlCalls(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fake) {
+	simulate(t, func(t *testing.T, f *model) {
 		s := f.source(Config{})
 		r := f.open(s, oldest)
 		var running sync.WaitGroup
@@ -48,21 +49,20 @@ func TestReadersShareControlCalls(t *testing.T) {
 				}
 			})
 		}
-		if running.Wait(); f.calls["DescribeStreamSummary"] > 6 {
-			t.Errorf("made the calls %v", f.calls)
+		if running.Wait(); f.Calls()["DescribeStreamSummary"] > 6 {
+			t.Errorf("made the calls %v", f.Calls())
 		}
 	})
 }
 
 func TestPollingSurvivesWhatAWSDocuments(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fake) {
+	simulateWith(t, awsmodel.Options{FirstEmptyPages: 20, Quotas: true}, func(t *testing.T, f *model) {
 		tokens := []string{"expired", "valid"}
 		cache := aws.NewCredentialsCache(aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
 			token := tokens[0]
 			tokens = tokens[1:]
 			return aws.Credentials{AccessKeyID: "a", SecretAccessKey: "b", SessionToken: token}, nil
 		}))
-		f.emptyPages = 20
 		f.put(30, 1)
 		r := f.open(f.source(Config{Credentials: cache}), oldest)
 		drain(t, r).expect(t, 30, 0)
@@ -72,20 +72,20 @@ func TestPollingSurvivesWhatAWSDocuments(t *testing.T) {
 		drain(t, r).expect(t, 5, 0)
 
 		f.put(7, 1)
-		f.blockedUntil = time.Now().Add(6 * time.Second) // another reader took 10 MiB
+		f.Block(0, 6*time.Second) // another reader took 10 MiB
 		drain(t, r).expect(t, 7, 0)
 		if drain(t, r).expect(t, 0, 0); f.memory.Load() != 0 {
 			t.Error("an idle reader holds memory")
 		}
 
-		f.blockedUntil = time.Now().Add(time.Hour)
+		f.Block(0, time.Hour)
 		_, err := r.Next(t.Context())
 		expectError(t, err, stream.CodeUnavailable, "ProvisionedThroughputExceeded")
 	})
 }
 
 func TestFanOutRegistersRenewsAndDeregisters(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fake) {
+	simulate(t, func(t *testing.T, f *model) {
 		s := f.source(Config{Consumer: "mirror"})
 		r := f.open(s, oldest)
 		var d drained
@@ -93,8 +93,8 @@ func TestFanOutRegistersRenewsAndDeregisters(t *testing.T) {
 			f.put(2, 1)
 			d = drain(t, r).expect(t, 2, 0)
 		}
-		if f.calls["SubscribeToShard"] != 3 || f.calls["RegisterStreamConsumer"] != 1 || f.calls["GetRecords"] != 0 {
-			t.Errorf("made the calls %v", f.calls)
+		if f.Calls()["SubscribeToShard"] != 3 || f.Calls()["RegisterStreamConsumer"] != 1 || f.Calls()["GetRecords"] != 0 {
+			t.Errorf("made the calls %v", f.Calls())
 		}
 		r.Close()
 		must(t, s.Deregister(t.Context(), "orders"))
@@ -109,14 +109,13 @@ func TestFanOutRegistersRenewsAndDeregisters(t *testing.T) {
 }
 
 func TestRecreatedStreamIsNotRead(t *testing.T) {
-	for _, counters := range []bool{false, true} {
-		simulate(t, func(t *testing.T, f *fake) {
-			f.counters = counters
+	for _, numbers := range []awsmodel.Numbers{awsmodel.Arbitrary, awsmodel.Published, awsmodel.Counters} {
+		simulateWith(t, awsmodel.Options{Numbers: numbers}, func(t *testing.T, f *model) {
 			f.put(2, 1)
 			r := f.open(f.source(Config{}), oldest)
 			drain(t, r).expect(t, 2, 0)
 			time.Sleep(time.Second)
-			f.created, f.records = time.Now(), nil
+			f.Stream = f.CreateStream("orders", 1)
 			f.put(9, 1)
 			_, err := r.Next(t.Context())
 			expectError(t, err, stream.CodeNotFound, "created again")
@@ -125,32 +124,55 @@ func TestRecreatedStreamIsNotRead(t *testing.T) {
 }
 
 func TestFirstRecordOfKinesaliteIsNotSkipped(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fake) {
-		f.summary = input{"StreamModeDetails": nil}
-		f.replies["GetRecords"] = `{"MillisBehindLatest":0,"NextShardIterator":"1 0 946684800"}` // after the first record
+	simulate(t, func(t *testing.T, f *model) {
+		f.summarize(input{"StreamModeDetails": nil})
+		f.Reply("GetRecords", `{"MillisBehindLatest":0,"NextShardIterator":"orders shardId-000000000000 1 0 946684800000"}`) // after the first record
 		r := f.open(f.source(Config{}), oldest)
 		drain(t, r).expect(t, 0, 0)
-		clear(f.replies)
+		f.Reply("GetRecords", "")
 		f.put(2, 1)
 		drain(t, r).expect(t, 2, 0)
 	})
 }
 
-func TestRunnelNumbersBecomePositions(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fake) {
-		f.summary = input{"QueueCount": 0}
-		f.put(2, 1)
-		last := drain(t, f.open(f.source(Config{}), oldest)).last
-		if last.Position != 6 || last.Number != "" {
-			t.Errorf("the last record is %+v", last)
+func TestFailuresKeepThePlaceAmongEmptyPages(t *testing.T) {
+	for _, consumer := range []string{"", "mirror"} {
+		for _, failing := range [][]string{{"GetRecords", "SubscribeToShard"}, {"DescribeStreamSummary"}} {
+			simulate(t, func(t *testing.T, f *model) {
+				f.put(1, 1)
+				f.Idle(0, 2000) // it takes more than one subscription
+				f.put(5, 1)
+				r := f.open(f.source(Config{Consumer: consumer}), oldest)
+				var records, pages, failures int
+				for ; records < 6 && pages < 2100; pages++ {
+					for _, operation := range failing {
+						f.Reply(operation, map[bool]string{true: failure("InternalFailure")}[pages%2 == 0 && failures < 20])
+					}
+					if pages%400 == 0 {
+						r.feed.close() // as if the connection broke
+					}
+					page, err := r.Next(t.Context())
+					if records += len(page.Records); err != nil {
+						if failures++; !r.Resumable() {
+							t.Fatal(err)
+						}
+					}
+				}
+				if records != 6 || failures == 0 {
+					t.Errorf("%q, %v: read %d records in %d pages with %d failures", consumer, failing, records, pages, failures)
+				}
+			})
 		}
-		f.put(3, 1)
-		drain(t, f.open(f.source(Config{}), last)).expect(t, 3, 0)
+	}
+}
 
-		shard := shardJSON(0, -1, stream.StartingSequence(f.created.Unix(), 0).String(), "")
-		f.replies["ListShards"] = shardList(strings.Replace(shard, "}}", `,"ForeignSequenceNumbers":true}}`, 1))
-		if last := drain(t, f.open(f.source(Config{}), oldest)).last; last.Position != 0 || last.Number != f.records[4].SequenceNumber {
-			t.Errorf("the last record of a copy is %+v", last)
+func TestNumbersInTheLayoutOfAWSSaveControlCalls(t *testing.T) {
+	simulateWith(t, awsmodel.Options{Numbers: awsmodel.Published}, func(t *testing.T, f *model) {
+		time.Sleep(time.Hour)
+		f.put(200, 200<<10) // two to a page, with a later leading time than the shard's
+		drain(t, f.open(f.source(Config{}), oldest)).expect(t, 200, 0)
+		if calls := f.Calls(); calls["DescribeStreamSummary"] > 5 || calls["ListShards"] > 2 {
+			t.Errorf("made the calls %v", calls)
 		}
 	})
 }
@@ -174,8 +196,8 @@ func TestBadResponsesAreRejected(t *testing.T) {
 		{failure("AccessDenied"), "GetRecords", stream.CodeAccessDenied},
 		{failure("ResourceNotFound"), "has stream orders", stream.CodeUnavailable},
 	} {
-		simulate(t, func(t *testing.T, f *fake) {
-			f.replies["GetRecords"] = c.reply
+		simulate(t, func(t *testing.T, f *model) {
+			f.Reply("GetRecords", c.reply)
 			_, err := f.open(f.source(Config{}), oldest).Next(t.Context())
 			expectError(t, err, c.code, c.text)
 		})
@@ -185,11 +207,11 @@ func TestBadResponsesAreRejected(t *testing.T) {
 func FuzzResponses(f *testing.F) {
 	f.Add(uint8(0), shardList(shardJSON(0, -1, "5", "9"), shardJSON(1, 0, "10", "")))
 	f.Add(uint8(1), `{"MillisBehindLatest":1,"NextShardIterator":"x","Records":[{"SequenceNumber":"1","ApproximateArrivalTimestamp":1,"Data":"YQ=="}]}`)
-	f.Add(uint8(2), event("SubscribeToShardEvent", input{"MillisBehindLatest": 0, "ContinuationSequenceNumber": "1"}))
+	f.Add(uint8(2), awsmodel.Event("SubscribeToShardEvent", input{"MillisBehindLatest": 0, "ContinuationSequenceNumber": "1"}))
 	f.Add(uint8(2), "\xff\xff\xff\xff\x00\x00\x00\x00")
 	f.Fuzz(func(t *testing.T, which uint8, reply string) {
-		simulate(t, func(t *testing.T, k *fake) {
-			k.replies[[]string{"ListShards", "GetRecords", "SubscribeToShard"}[which%3]] = reply
+		simulate(t, func(t *testing.T, k *model) {
+			k.Reply([]string{"ListShards", "GetRecords", "SubscribeToShard"}[which%3], reply)
 			s := k.source(Config{Consumer: []string{"", "", "mirror"}[which%3]})
 			_, err := s.Describe(t.Context(), "orders")
 			if err == nil {

@@ -18,6 +18,7 @@ type remote struct {
 
 	summaries   cached[*summary]
 	shardLists  cached[[]mirror.Shard]
+	product     cached[product]
 	policy      cached[string]
 	consumerARN cached[string]
 }
@@ -66,15 +67,11 @@ type summary struct {
 	WarmThroughput             struct{ TargetMiBps uint32 }
 	RecordDistributionStrategy string
 	ConsumerCount              *int
-	QueueCount                 *int
 }
 
 func (s *summary) identity() string {
 	return fmt.Sprintf("%s@%d", s.StreamARN, s.StreamCreationTimestamp.ms())
 }
-
-// isRunnel recognizes a Runnel by a member that only it sends.
-func (s *summary) isRunnel() bool { return s.QueueCount != nil }
 
 // mayBeKinesalite reports whether the source is older than stream modes, as kinesalite is.
 func (s *summary) mayBeKinesalite() bool { return s.StreamModeDetails.StreamMode == "" }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/lib/sorting"
@@ -20,9 +21,10 @@ type listedShard struct {
 	}
 }
 
-// listShards returns the current shards by index, before resolveShards. Callers must not modify them.
-func (r *remote) listShards(ctx context.Context) ([]mirror.Shard, error) {
-	return r.shardLists.get(ctx, fresh, func() (shards []mirror.Shard, _ error) {
+// listShards returns the shards by index, before resolveShards. Callers must not modify them. CreatedSec is
+// what it would be if the source were a Runnel.
+func (r *remote) listShards(ctx context.Context, maxAge time.Duration) ([]mirror.Shard, error) {
+	return r.shardLists.get(ctx, maxAge, func() (shards []mirror.Shard, _ error) {
 		in := input{"StreamName": r.name}
 		for pages := 0; len(shards) < maxListed && pages < maxListed/100; pages++ {
 			var out struct {
@@ -73,9 +75,6 @@ func (l listedShard) parse() (s mirror.Shard, ok bool) {
 	if !numbers.ForeignSequenceNumbers {
 		s.CreatedSec, _ = mirror.NumberTimes(s.StartNumber)
 	}
-	if s.StartNumber == "1" {
-		s.StartNumber = "0" // moto changes it from 0 to 1 with the shard's first record
-	}
 	return s, ok && max(s.Parent, s.Adjacent) < own && s.Range.Start.Compare(s.Range.End) <= 0 &&
 		mirror.ValidNumber(s.StartNumber) && (!s.Closed || mirror.ValidNumber(s.EndNumber))
 }
@@ -88,21 +87,24 @@ func findShard(shards []mirror.Shard, index int64) (mirror.Shard, bool) {
 	return shards[i], true
 }
 
-// resolveShards checks that the shards fit together, and adds what their sequence numbers tell.
-// A shard that a Runnel has numbered keeps its CreatedSec, and any other its foreign numbers.
-func resolveShards(listed []mirror.Shard, runnel bool) (_ []mirror.Shard, err error) {
+// resolveShards checks that the shards fit together, and decides how each is numbered.
+func (r *remote) resolveShards(listed []mirror.Shard, source product, createdMs int64) ([]mirror.Shard, error) {
 	shards := slices.Clone(listed)
 	for i := range shards {
 		s := &shards[i]
 		if i > 0 && s.Index == shards[i-1].Index {
 			return nil, invalid("the source lists %s twice", stream.ShardName(s.Index))
 		}
-		if s.OpenedMs, err = openedMs(listed, s); err != nil {
-			return nil, err
+		if s.Closed && source == moto {
+			return nil, invalid("the source does not reshard as Kinesis does: it is moto, which rewrites records and keeps writing to closed shards")
 		}
-		if !runnel {
-			s.CreatedSec = 0
-		} else if s.CreatedSec != 0 {
+		for _, index := range []int64{s.Parent, s.Adjacent} {
+			if parent, ok := findShard(listed, index); ok && !parent.Closed {
+				return nil, unavailable("the parent of %s is still open; a reshard may be in progress", stream.ShardName(s.Index))
+			}
+		}
+		r.chooseNumbering(s, source)
+		if s.OpenedMs = openedMs(listed, s, createdMs); s.CreatedSec != 0 {
 			s.StartNumber, s.EndNumber = "", ""
 		}
 	}
@@ -112,28 +114,20 @@ func resolveShards(listed []mirror.Shard, runnel bool) (_ []mirror.Shard, err er
 	return shards, nil
 }
 
-// openedMs checks the parents of s, and returns when they closed, or 0 if the numbers do not tell.
-func openedMs(listed []mirror.Shard, s *mirror.Shard) (int64, error) {
-	if s.Parent < 0 {
-		return 0, nil
+// chooseNumbering clears CreatedSec unless the shard's numbers become positions. That is so for those that a Runnel
+// has issued. But a shard that has a copy continues as it began, because earlier releases judged sources differently.
+func (r *remote) chooseNumbering(s *mirror.Shard, source product) {
+	copied, exists := r.source.cfg.Copied(r.name, s.Index)
+	positions := source == runnel
+	if exists {
+		positions = copied.StartNumber == "" && (positions || copied.CreatedSec == s.CreatedSec)
 	}
-	createdSec, _ := mirror.NumberTimes(s.StartNumber)
-	var closedSec int64
-	for _, index := range []int64{s.Parent, s.Adjacent} {
-		parent, ok := findShard(listed, index)
-		switch {
-		case !ok:
-			continue // it has expired
-		case !parent.Closed:
-			return 0, unavailable("the parent of %s is still open; a reshard may be in progress", stream.ShardName(s.Index))
-		case createdSec == 0 && mirror.CompareNumbers(s.StartNumber, parent.EndNumber) <= 0:
-			return 0, invalid("the sequence numbers of %s do not follow those of its parent, so the source does not reshard as Kinesis does; "+
-				"moto, for example, rewrites records and keeps writing to closed shards", stream.ShardName(s.Index))
-		}
-		_, sec := mirror.NumberTimes(parent.EndNumber)
-		closedSec = max(closedSec, sec)
+	if !positions {
+		s.CreatedSec = 0
 	}
-	return cmp.Or(closedSec, createdSec) * 1000, nil
+	if s.StartNumber == "1" && (copied.StartNumber == "0" || source == moto) {
+		s.StartNumber = "0" // moto changes it from 0 to 1 with the shard's first record
+	}
 }
 
 func coverAllKeys(shards []mirror.Shard) bool {

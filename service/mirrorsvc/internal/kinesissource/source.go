@@ -1,5 +1,6 @@
 // Package kinesissource reads the streams of a mirror through the Kinesis API, by polling or with
 // enhanced fan-out. It takes only a share of the source's quotas, and checks all that the source sends.
+// docs/mirrors/assumptions.md lists what it relies on beyond the promises of the API.
 package kinesissource
 
 import (
@@ -35,6 +36,8 @@ type Config struct {
 	Consumer string
 	// CreatedMs is when the mirror was created. What had expired by then is not a gap.
 	CreatedMs int64
+	// Copied, unless it is nil, returns the StartNumber and CreatedSec of a shard that the mirror's copy has.
+	Copied func(name string, shard uint32) (mirror.Shard, bool)
 }
 
 // Source implements mirror.Source. A node needs one for each mirror, because it paces the calls.
@@ -53,6 +56,9 @@ func RegionOf(endpoint string) string { return awsjson.RegionOf(endpoint) }
 // New returns a Source. It makes no call.
 func New(cfg Config) (*Source, error) {
 	cfg.Share = cmp.Or(cfg.Share, defaultShare)
+	if cfg.Copied == nil {
+		cfg.Copied = func(string, uint32) (mirror.Shard, bool) { return mirror.Shard{}, false }
+	}
 	switch u, err := url.Parse(cfg.Endpoint); {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.RawQuery != "":
 		return nil, invalid("the source is not a valid URL; use https://HOST, without a user name or a query")
@@ -72,7 +78,7 @@ func (s *Source) Close() error { return nil }
 // Open implements mirror.Source.
 func (s *Source) Open(of mirror.Stream, shard uint32, after mirror.Place, memory mirror.Budget) mirror.Reader {
 	r := s.newReader(of, shard, after, memory)
-	r.expiry.mirrorCreatedMs = s.cfg.CreatedMs
+	r.copying, r.expiry.mirrorCreatedMs = true, s.cfg.CreatedMs
 	if s.cfg.Consumer != "" {
 		r.feed = &subscriber{target: r.target}
 	} else {

@@ -22,10 +22,8 @@ const subscribeInterval = 5100 * time.Millisecond
 // control holds the source back. On an idle shard, it returns the source's heartbeat every five seconds.
 type subscriber struct {
 	*target
-	events       io.ReadCloser // nil between subscriptions
-	cancel       context.CancelFunc
-	continuation string
-	restarted    bool // as in batch
+	events io.ReadCloser // nil between subscriptions
+	cancel context.CancelFunc
 }
 
 // rewind does nothing, because a new subscription can cost five seconds.
@@ -68,11 +66,11 @@ func (s *subscriber) subscribe(ctx context.Context) error {
 		return err
 	}
 	position := input{"Type": "TRIM_HORIZON"}
-	if s.continuation != "" {
-		position = input{"Type": "AFTER_SEQUENCE_NUMBER", "SequenceNumber": s.continuation}
-	} else if s.last != "" {
+	if s.at.token != "" {
+		position = input{"Type": "AFTER_SEQUENCE_NUMBER", "SequenceNumber": s.at.token}
+	} else if s.start() != "" {
 		position = input{"Type": "AT_SEQUENCE_NUMBER", "SequenceNumber": s.last}
-		s.restarted = true
+		s.at.restarted = true
 	}
 	in := input{"ConsumerARN": arn, "ShardId": stream.ShardName(s.shard.Index), "StartingPosition": position}
 	return s.source.pacer.do(ctx, s.quota("SubscribeToShard"), subscribeInterval, func() error {
@@ -115,8 +113,8 @@ func (s *subscriber) receive(ctx context.Context) (*batch, error) {
 		if waited > 10*time.Millisecond { // otherwise it may have been in a buffer for any time
 			b.asked = asked
 		}
-		b.restarted, s.continuation = s.restarted, b.ContinuationSequenceNumber
-		s.restarted = b.scanning() && s.restarted
+		b.restarted, s.at.token = s.at.restarted, b.ContinuationSequenceNumber
+		s.at.restarted = b.scanning() && s.at.restarted
 		return b, nil
 	}
 }
