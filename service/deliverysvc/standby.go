@@ -88,6 +88,8 @@ func (k standbys) Pause(ctx context.Context, id uint64) error {
 	return pauses(k).change(ctx, func(set paused.Set) { set[id] = paused.ByRequest })
 }
 
+func (k standbys) Resume(ctx context.Context, id uint64) error { return pauses(k).Resume(ctx, id) }
+
 func (k standbys) AwaitPause(ctx context.Context, id uint64) error { return k.s.confirmPause(ctx, id) }
 
 // keepOrigin carries a mirror's mark over a user's update, unless the mirror's stream has been deleted.

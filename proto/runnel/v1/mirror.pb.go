@@ -2490,7 +2490,7 @@ type ReverseMirrorResponse struct {
 	Kept bool `protobuf:"varint,5,opt,name=kept,proto3" json:"kept,omitempty"`
 	// Otherwise, why it was deleted. Empty if this cluster did not have it.
 	ReplacedBecause string `protobuf:"bytes,6,opt,name=replaced_because,json=replacedBecause,proto3" json:"replaced_because,omitempty"`
-	// Set in a last response without a stream.
+	// Set only in the last response, which has no stream if there was none to prepare.
 	Warnings      []string `protobuf:"bytes,7,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -27,6 +27,13 @@ type Kind interface {
 	Delete(ctx context.Context, s Stream, r Resource) error
 }
 
+// Adopter is a Kind whose resources can stay when their stream becomes the copy of the one that has replaced it.
+// Those of any other Kind are deleted, and the mirror creates them again.
+type Adopter interface {
+	// Adopt marks a resource on a stopped stream as a standby, as if Import had created it.
+	Adopt(ctx context.Context, s Stream, r Resource) error
+}
+
 // Activator is a Kind whose standbys need a change after the promotion.
 type Activator interface {
 	Activate(ctx context.Context, s Stream, r Resource) error
@@ -56,7 +63,7 @@ type Resource struct {
 	// The rest stays in its cluster.
 	Key      string // by which its Kind finds it
 	Group    string // the consumer group with its position, if any
-	Mirrored bool   // a mirror has created it
+	Mirrored bool   // a mirror has created or adopted it
 }
 
 // Decode reads a Definition in JSON.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,11 +17,15 @@ import (
 func newReverse(c *command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "reverse NAME --from SOURCE --stream STREAM", Short: "Make the old primary follow the cluster that replaced it",
-		Long: `Run this on the old primary, with the promoted cluster as --from. For each stream it stops writes, exports the records
-that only this cluster has, verifies the export, and deletes the local stream. Then it creates the mirror NAME, which
-copies the streams back from their oldest records.
+		Long: `Run this on the old primary, with the promoted cluster as --from. It stops writes to the streams, and creates the mirror NAME.
 
-A stream is replaced only if the source has a promoted copy of it. If the command is interrupted, repeat it.`,
+After a planned promotion, each stream keeps its records and becomes a copy, and only later records are copied. What
+reads the stream becomes a standby.
+
+A stream that has records which the promoted cluster lacks, as after a forced promotion, is replaced: the command exports
+those records, verifies the export and deletes the stream, and the mirror copies it again from its oldest record.
+
+The source must have a promoted copy of each stream. If the command is interrupted, repeat it.`,
 		Example: "  runnel mirror reverse standby --from grpcs://west.example.com:7070 --stream orders --secret west --export /mnt/exports",
 	}
 	req := &runnelv1.ReverseMirrorRequest{Spec: sourceFlags(cmd)}
@@ -36,7 +41,7 @@ A stream is replaced only if the source has a promoted copy of it. If the comman
 			return err
 		}
 		if !*yes {
-			warning := fmt.Sprintf("The streams %s at %s will be deleted, and copied again from %s.",
+			warning := fmt.Sprintf("The streams %s at %s will become copies of those at %s. Any that differs from its source will be deleted and copied again.",
 				strings.Join(req.Spec.Streams, ", "), c.Config.Endpoint, req.Spec.From)
 			if err := cli.Confirm(ctx, c.In, c.Err, warning, c.name); err != nil {
 				return err
@@ -51,11 +56,20 @@ func (c *command) reverse(ctx context.Context, req *runnelv1.ReverseMirrorReques
 	if err != nil {
 		return err
 	}
-	exports, err := receive(c, call.Recv, func(done int) string { return "replaced " + cli.Plural(done, "stream") })
+	exports, err := receive(c, call.Recv, func(done int) string { return "prepared " + cli.Plural(done, "stream") })
+	var warnings []string
+	for _, e := range exports {
+		if why := e.GetReplacedBecause(); why != "" {
+			warnings = append(warnings, fmt.Sprintf("stream %s was deleted, because %s; the new primary has the only complete copy until this mirror has caught up", e.GetStream(), why))
+		}
+		warnings = append(warnings, e.GetWarnings()...)
+	}
+	exports = slices.DeleteFunc(exports, func(e *runnelv1.ReverseMirrorResponse) bool { return e.GetStream() == "" })
 	// Even after a failure, the operator must learn where the records of the deleted streams are.
 	if len(exports) > 0 || err == nil {
 		err = cmp.Or(err, c.printExports(exports))
 	}
+	c.warn(warnings)
 	return c.Done(err, `mirror %s created. Follow it with "runnel mirror status %[1]s".`, c.name)
 }
 
@@ -63,9 +77,13 @@ func (c *command) printExports(exports []*runnelv1.ReverseMirrorResponse) error 
 	if c.JSON() {
 		return cli.PrintJSON(c.Out, remote.Views(exports, view))
 	}
-	s := newSection("STREAM", "EXPORTED RECORDS", "SIZE", "LOCATION")
+	s := newSection("STREAM", "EXPORTED RECORDS", "SIZE", "LOCATION", "KEPT")
 	for _, e := range exports {
-		s.add(e.GetStream(), cli.Number(e.GetRecords()), cli.Size(int64(e.GetBytes())), cli.Dash(e.GetLocation()))
+		kept := "no"
+		if e.GetKept() {
+			kept = "yes"
+		}
+		s.add(e.GetStream(), cli.Number(e.GetRecords()), cli.Size(int64(e.GetBytes())), cli.Dash(e.GetLocation()), kept)
 	}
 	return printSections(c.Out, s)
 }

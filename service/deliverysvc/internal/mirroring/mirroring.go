@@ -24,6 +24,7 @@ type Deliveries interface {
 	// Paused reports whether a user or a restore has paused a delivery stream.
 	Paused(id uint64) (bool, error)
 	Pause(ctx context.Context, id uint64) error
+	Resume(ctx context.Context, id uint64) error
 	AwaitPause(ctx context.Context, id uint64) error
 }
 
@@ -159,12 +160,36 @@ func (k Kind) Activate(ctx context.Context, _ mirrored.Stream, r mirrored.Resour
 	return k.markPaused(ctx, &d, false)
 }
 
-func (k Kind) markPaused(ctx context.Context, d *broker.Delivery, paused bool) error {
-	def, err := definition.Decode(d.Definition)
-	if err != nil || def.Mirror.Paused == paused {
+// Adopt implements mirrored.Adopter. It reverses Activate, so that a pause follows the new primary's.
+func (k Kind) Adopt(ctx context.Context, s mirrored.Stream, r mirrored.Resource) error {
+	d, err := k.Env.Broker.LatestDelivery(ctx, r.Key)
+	if err != nil {
 		return err
 	}
-	def.Mirror.Paused = paused
+	paused, err := k.Deliveries.Paused(d.ID)
+	if err != nil {
+		return err
+	}
+	origin := identity(&d)
+	origin.Copy, origin.Paused = s.ID, origin.Paused || paused
+	if err := k.mark(ctx, &d, origin); err != nil {
+		return err
+	}
+	return k.Deliveries.Resume(ctx, d.ID)
+}
+
+func (k Kind) markPaused(ctx context.Context, d *broker.Delivery, paused bool) error {
+	origin := identity(d)
+	origin.Paused = paused
+	return k.mark(ctx, d, origin)
+}
+
+func (k Kind) mark(ctx context.Context, d *broker.Delivery, origin mirror.Delivery) error {
+	def, err := definition.Decode(d.Definition)
+	if err != nil || def.Mirror != nil && *def.Mirror == origin {
+		return err
+	}
+	def.Mirror = &origin
 	encoded, err := def.Encode()
 	if err != nil {
 		return err

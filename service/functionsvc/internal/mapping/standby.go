@@ -177,6 +177,14 @@ func (k standbys) AwaitStop(ctx context.Context, s mirrored.Stream, r mirrored.R
 	}
 }
 
+func (k standbys) Adopt(ctx context.Context, _ mirrored.Stream, r mirrored.Resource) error {
+	_, err := k.r.modify(ctx, r.Key, func(m *Mapping) error {
+		m.Mirrored, m.Version = true, m.Version+1
+		return nil
+	})
+	return err
+}
+
 func (k standbys) Delete(ctx context.Context, _ mirrored.Stream, r mirrored.Resource) error {
 	m, err := k.r.Delete(ctx, r.Key)
 	if err != nil {

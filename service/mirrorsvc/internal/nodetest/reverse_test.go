@@ -29,6 +29,7 @@ type interruptedStandby struct{ remove error }
 
 func (interruptedStandby) Stop(context.Context, string) error                { return nil }
 func (interruptedStandby) CheckRemove(context.Context, string, []byte) error { return nil }
+func (interruptedStandby) Adopt(context.Context, string, []byte) error       { return nil }
 func (s interruptedStandby) Remove(context.Context, string, []byte) error    { return s.remove }
 
 func (s *site) reverseFrom(from *site, req *runnelv1.ReverseMirrorRequest) (last *runnelv1.ReverseMirrorResponse, err error) {
@@ -90,7 +91,7 @@ func TestReverseExportsWhatOnlyTheOldPrimaryHas(t *testing.T) {
 				t.Fatal("a failed attempt has changed the records")
 			}
 			cfg := reverse.Config{Broker: a.broker(), Source: b.asSource(), Standby: interruptedStandby{failure}, Memory: memory.NewShare(1 << 20), Export: dir}
-			if _, err := reverse.Replace(w.ctx, cfg, "s", "s"); !errors.Is(err, failure) {
+			if _, err := reverse.Prepare(w.ctx, cfg, "s", "s"); !errors.Is(err, failure) {
 				t.Fatal(err)
 			}
 			a.kill()

@@ -139,6 +139,10 @@ func (f *follower) look(ctx context.Context, st *definition.Stream) (err error) 
 		if local, err = f.create(ctx); err != nil {
 			return err
 		}
+	case local.Role.Mirror != f.m.ID && st.Copy != 0 && f.source.Runnel != nil:
+		if local, err = f.rejoin(ctx, local); err != nil {
+			return err
+		}
 	case local.Role.Mirror != f.m.ID:
 		return definition.ErrNameTaken
 	}

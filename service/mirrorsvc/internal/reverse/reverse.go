@@ -1,6 +1,7 @@
-// Package reverse removes a stream from a former primary, so that a mirror can copy it back from the new one.
+// Package reverse prepares a stream of a former primary for a mirror of the new one. A stream that the new primary
+// continues is kept, and rejoins that mirror. One that has diverged is exported and deleted, and copied again.
 //
-// It keeps no state. Each step can be repeated, and the only destructive ones come after the export has
+// The package keeps no state. Each step can be repeated, and the only destructive ones come after the export has
 // been read back, so a call that has failed at any point is finished by the next.
 package reverse
 
@@ -8,6 +9,7 @@ import (
 	"context"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,11 +27,12 @@ type Source interface {
 	Snapshot(ctx context.Context, of mirror.Stream) ([]byte, error)
 }
 
-// Standby stops and removes the local resources that read a stream. snapshot is the new primary's.
+// Standby stops, adopts and removes the local resources that read a stream. snapshot is the new primary's.
 type Standby interface {
 	Stop(ctx context.Context, name string) error
 	CheckRemove(ctx context.Context, name string, snapshot []byte) error
 	Remove(ctx context.Context, name string, snapshot []byte) error
+	Adopt(ctx context.Context, name string, snapshot []byte) error
 }
 
 // Config is what a reversal works with.
@@ -49,10 +52,18 @@ type Config struct {
 	CopiesPolicy bool
 }
 
-// Result describes an export. It is zero if there was nothing to export.
+// Result says what has happened to a stream.
 type Result struct {
+	// These describe its export. They are zero if there was nothing to export.
 	Records, Bytes uint64
 	Location       string
+
+	// Kept is the ID of a stream that has only been stopped, and Source is the identity of the one that it must rejoin.
+	Kept   stream.StreamID
+	Source string
+	// ReplacedBecause says why the call has deleted the stream.
+	ReplacedBecause string
+	Warning         string
 }
 
 // reversal is the state of one stream on both sides.
@@ -64,17 +75,18 @@ type reversal struct {
 	snapshot      []byte
 	// By shard, the last record here, and the last that the new primary has copied.
 	last, copied map[uint32]stream.Position
+	diverged     string // why the stream cannot be kept, or ""
 }
 
-// Check returns the error that Replace would, as far as that is known without reading records. It changes nothing.
+// Check returns the error that Prepare would, as far as that is known without reading records. It changes nothing.
 func Check(ctx context.Context, cfg Config, local, remote string) error {
 	_, err := inspect(ctx, cfg, local, remote)
 	return err
 }
 
-// Replace stops writes to the local stream, exports the records that the remote one lacks, and deletes the
-// local stream. If that has been done already, it returns the export that it finds.
-func Replace(ctx context.Context, cfg Config, local, remote string) (Result, error) {
+// Prepare stops writes to the local stream. Unless it can be kept, it then exports the records that the remote
+// stream lacks, and deletes it. If that has been done already, it returns the export that it finds.
+func Prepare(ctx context.Context, cfg Config, local, remote string) (Result, error) {
 	r, err := inspect(ctx, cfg, local, remote)
 	if err != nil {
 		return Result{}, err
@@ -90,10 +102,15 @@ func Replace(ctx context.Context, cfg Config, local, remote string) (Result, err
 		}
 	}
 	var result Result
-	if r.removed {
+	switch {
+	case r.removed:
 		result, err = files.latest(ctx)
-	} else if result, err = files.write(ctx, func(w io.Writer) error { return r.export(ctx, w) }); err == nil {
-		err = r.remove(ctx)
+	case r.diverged == "":
+		return r.keep(), nil
+	default:
+		if result, err = files.write(ctx, func(w io.Writer) error { return r.export(ctx, w) }); err == nil {
+			result.ReplacedBecause, err = r.diverged, r.remove(ctx)
+		}
 	}
 	if err != nil {
 		return result, err
@@ -125,18 +142,13 @@ func inspect(ctx context.Context, cfg Config, local, remote string) (r *reversal
 		return nil, stream.Errorf(stream.CodeInUse, "stream %s of the other cluster is not writable; promote its mirror first", remote)
 	case copying:
 		return nil, stream.Errorf(stream.CodeInUse, "stream %s is still being copied from a third cluster; promote its mirror first", local)
-	case r.local.Protected:
-		return nil, stream.Errorf(stream.CodeInvalidArgument, `stream %s is protected, so it cannot be replaced; first run "runnel stream unprotect %s"`, local, local)
 	case r.local.KeyID != "" && !cfg.AcceptsEncrypted:
-		return nil, stream.Errorf(stream.CodeInvalidArgument, "stream %s is encrypted; name a key for the copy that replaces it with --key-id, or give --allow-clear-text", local)
-	case r.local.Policy != "" && !cfg.CopiesPolicy:
-		return nil, stream.Errorf(stream.CodeInvalidArgument, "stream %s would lose its resource policy, because the new primary has another account or region; "+
-			"save the policy and delete it, repeat the command, and put the policy on the copy", local)
-	case r.local.Policy != "" && r.local.Policy != r.remote.Policy:
+		return nil, stream.Errorf(stream.CodeInvalidArgument, "stream %s is encrypted; name a key for the copied records with --key-id, or give --allow-clear-text", local)
+	case r.local.Policy != "" && cfg.CopiesPolicy && r.local.Policy != r.remote.Policy:
 		return nil, stream.Errorf(stream.CodeInvalidArgument, "stream %s would lose its resource policy, because the new primary's differs; "+
 			"put the policy there or delete it here, and repeat the command", local)
 	}
-	if err := r.loadProgress(ctx); err != nil {
+	if err := r.compare(ctx); err != nil {
 		return nil, err
 	}
 	if r.snapshot, err = cfg.Source.Snapshot(ctx, r.remote.Stream); err != nil {
@@ -145,7 +157,8 @@ func inspect(ctx context.Context, cfg Config, local, remote string) (r *reversal
 	return r, cfg.Standby.CheckRemove(ctx, local, r.snapshot)
 }
 
-func (r *reversal) loadProgress(ctx context.Context) error {
+// compare finds out whether the stream can be kept and, if not, whether it may be replaced.
+func (r *reversal) compare(ctx context.Context) error {
 	theirs, err := r.Source.Progress(ctx, r.remote.Stream)
 	if err != nil {
 		return err
@@ -159,11 +172,26 @@ func (r *reversal) loadProgress(ctx context.Context) error {
 		r.copied[p.Shard] = p.Copied.Position
 	}
 	for _, p := range ours {
-		if r.last[p.Shard] = p.Last.Position; p.Last.Position > r.copied[p.Shard] && !r.expiring(p.Last.ArrivedMs) {
-			err = r.checkExport(r.local.KeyID != "")
-		}
+		r.last[p.Shard] = p.Last.Position
 	}
-	return err
+	if r.diverged, err = r.divergence(ctx, ours); err != nil || r.diverged == "" {
+		return err
+	}
+	switch {
+	case r.local.Protected:
+		return stream.Errorf(stream.CodeInvalidArgument, `stream %s must be replaced, because %s, but it is protected; first run "runnel stream unprotect %[1]s"`, r.name, r.diverged)
+	case r.local.Policy != "" && !r.CopiesPolicy:
+		return stream.Errorf(stream.CodeInvalidArgument, "stream %s would lose its resource policy, because the new primary has another account or region; "+
+			"save the policy and delete it, repeat the command, and put the policy on the copy", r.name)
+	case slices.ContainsFunc(ours, r.uncopied):
+		return r.checkExport(r.local.KeyID != "")
+	}
+	return nil
+}
+
+// uncopied reports whether a local shard ends in a record that the new primary never got.
+func (r *reversal) uncopied(p mirror.Progress) bool {
+	return p.Last.Position > r.copied[p.Shard] && !r.expiring(p.Last.ArrivedMs)
 }
 
 // stop returns the state after the last write.

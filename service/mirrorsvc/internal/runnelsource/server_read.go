@@ -187,7 +187,9 @@ func fit(blocks []stream.ReadBlock, credit int) (_ []stream.ReadBlock, records, 
 func (c *cursor) checkLastRecord(ctx context.Context) error {
 	start := c.first.GetStart()
 	last := broker.Place{Shard: c.at.Shard, Next: stream.Position(start.GetLastPosition())}
-	if last.Next == 0 {
+	// A former primary's last record may have expired before this cluster could copy it.
+	s, ok := c.broker.Cluster().Metadata().StreamByID(last.Shard.Stream)
+	if last.Next == 0 || ok && start.GetLastArrivedMs() < s.HorizonMs(c.broker.Cluster().NowMs()) {
 		return nil
 	}
 	part, err := c.readPart(ctx, last, start.GetLastArrivedMs(), 1)

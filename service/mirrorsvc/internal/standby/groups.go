@@ -105,6 +105,14 @@ func (g groups) Import(ctx context.Context, c *mirrored.Copy, r mirrored.Resourc
 	return nil, c.SetGroup(ctx, r.Name, string(r.Definition), r.Checkpoints, nil)
 }
 
+// Adopt writes the claim.
+func (g groups) Adopt(ctx context.Context, s mirrored.Stream, r mirrored.Resource) error {
+	return g.claims.Update(ctx, func(txn *kv.Txn) error {
+		kvdoc.Put(txn, claimKey(s, r.Name), claim{s.ID})
+		return nil
+	})
+}
+
 func (g groups) Delete(ctx context.Context, s mirrored.Stream, r mirrored.Resource) error {
 	if err := g.broker.DeleteConsumerGroup(ctx, s.Name, r.Name, false); err != nil && stream.CodeOf(err) != stream.CodeNotFound {
 		return err

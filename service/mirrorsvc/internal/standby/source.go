@@ -2,7 +2,6 @@ package standby
 
 import (
 	"context"
-	"strings"
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/service/internal/mirrored"
@@ -96,54 +95,4 @@ func (s *Standby) Resume(ctx context.Context, name string) error {
 	s.announce(ctx)
 	_, err := s.find(ctx, name)
 	return err
-}
-
-// CheckRemove returns CodeInUse if Remove would delete a resource that a mirror of the new primary, whose
-// snapshot is given, would not bring back.
-func (s *Standby) CheckRemove(ctx context.Context, name string, primary []byte) error {
-	_, _, err := s.removable(ctx, name, primary)
-	return err
-}
-
-// Remove deletes what reads a stream that is about to be replaced by a copy, if CheckRemove allows it.
-func (s *Standby) Remove(ctx context.Context, name string, primary []byte) error {
-	of, all, err := s.removable(ctx, name, primary)
-	if err != nil {
-		return err
-	}
-	for _, r := range all {
-		if r.Kind == groupKind { // they go with the stream, even if they have members
-			continue
-		}
-		if err := s.kind(r.Kind).Delete(ctx, of, r); err != nil {
-			return about(r, err)
-		}
-	}
-	return nil
-}
-
-func (s *Standby) removable(ctx context.Context, name string, primary []byte) (mirrored.Stream, []mirrored.Resource, error) {
-	of, all, err := s.list(ctx, name)
-	if err != nil {
-		return of, nil, err
-	}
-	theirs, err := decodeSnapshot(primary)
-	if err != nil {
-		return of, nil, err
-	}
-	returns := map[[2]string]bool{}
-	for _, r := range theirs.resources {
-		returns[[2]string{r.Kind, r.Name}] = r.Problem == ""
-	}
-	var lost []string
-	for _, r := range all {
-		if !returns[[2]string{r.Kind, r.Name}] {
-			lost = append(lost, r.Kind+" "+r.Name)
-		}
-	}
-	if len(lost) > 0 {
-		return of, nil, stream.Errorf(stream.CodeInUse, "replacing stream %s would lose what the new primary cannot mirror back: %.2000s; "+
-			"create each of them there or delete it here, then repeat the command", name, strings.Join(lost, ", "))
-	}
-	return of, all, nil
 }

@@ -102,6 +102,16 @@ func (k standbys) AwaitStop(ctx context.Context, s mirrored.Stream, r mirrored.R
 	return k.m.Records.Fence(ctx, q.Dispatch())
 }
 
+func (k standbys) Adopt(ctx context.Context, s mirrored.Stream, r mirrored.Resource) error {
+	stored, err := k.m.Local(Ref{s.Realm, r.Name})
+	if err != nil {
+		return err
+	}
+	q := *stored
+	q.Mirrored = true
+	return k.m.save(ctx, &q)
+}
+
 // Delete waits until the queue is gone, because it keeps its stream from being deleted.
 func (k standbys) Delete(ctx context.Context, s mirrored.Stream, r mirrored.Resource) error {
 	ref := Ref{s.Realm, r.Name}

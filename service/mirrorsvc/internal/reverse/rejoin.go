@@ -1,0 +1,65 @@
+package reverse
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/lineage"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// divergence returns why the new primary's stream does not continue the local one, or "" if it does: if it has
+// each local shard, and began its own records after exactly the local ones. It reads no records, because a
+// mirror copies them in order.
+func (r *reversal) divergence(ctx context.Context, ours []mirror.Progress) (string, error) {
+	for _, p := range ours {
+		name := stream.ShardName(p.Shard)
+		local, _ := lineage.Find(r.local.Shards, p.Shard)
+		remote, listed := lineage.Find(r.remote.Shards, p.Shard)
+		switch {
+		case !listed && local.Closed: // it has expired there, or its children show the difference
+		case !listed:
+			return "the new primary does not have its " + name, nil
+		case r.uncopied(p):
+			return "it has records that the new primary lacks", nil
+		case remote.Range != local.Range || remote.Parent != local.Parent || remote.CreatedSec != local.CreatedSec || local.Closed && !remote.Closed:
+			return "its " + name + " differs from the new primary's", nil
+		case p.Last.Position < r.copied[p.Shard]:
+			return "it lacks records that the new primary has copied from it", nil
+		}
+	}
+	switch err := r.Broker.Mirrors().CheckRejoin(ctx); {
+	case err == nil:
+		return "", nil
+	case stream.CodeOf(err).Retryable():
+		return "", err
+	}
+	return "this cluster has not been finalized since its upgrade", nil
+}
+
+func (r *reversal) keep() Result {
+	result := Result{Kept: r.local.ID, Source: r.remote.Identity}
+	if r.remote.RetentionHours < r.local.RetentionHours {
+		result.Warning = fmt.Sprintf("the retention of stream %s will drop from %d hours to the new primary's %d", r.name, r.local.RetentionHours, r.remote.RetentionHours)
+	}
+	return result
+}
+
+// Rejoin makes a stream that Prepare has kept the copy of a stored mirror, so that no copy is ever without one.
+// It compares the two streams again, and returns false if they no longer allow it.
+//
+// The resources that read the stream become standbys first. Until then only the stop holds them back.
+func Rejoin(ctx context.Context, cfg Config, local, remote, mirrorID string) (joined bool, _ error) {
+	r, err := inspect(ctx, cfg, local, remote)
+	if err != nil || r.removed || r.diverged != "" || r.local.Role.State != mirror.Stopped {
+		return err == nil && r.local.Role.Mirror == mirrorID, err
+	}
+	if err := r.Standby.Stop(ctx, local); err != nil {
+		return false, err
+	}
+	if err := r.Standby.Adopt(ctx, local, r.snapshot); err != nil {
+		return false, err
+	}
+	return true, r.Broker.Mirrors().Rejoin(ctx, mirror.Rejoin{Stream: r.local.ID, Epoch: r.local.Role.Epoch, Mirror: mirrorID, Source: r.remote.Identity})
+}
