@@ -18,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/control"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/runner"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/source"
+	"github.com/runnel-io/runnel/service/sqlsvc/internal/standby"
 )
 
 // Config configures the service. All nodes of a cluster should have the same.
@@ -63,6 +64,7 @@ func New(env *service.Env, cfg Config, delivery *deliverysvc.Service, buckets *b
 // Register implements service.Service.
 func (s *Service) Register(r *service.Registry) error {
 	s.addFlows()
+	s.env.Mirrored.Add("SQL application", standby.New(s.env, s.manager, s.runner))
 	r.AWS(analytics.V1(s.manager))
 	r.AWS(analytics.V2(s.manager))
 	s.registerGRPC(r)

@@ -92,6 +92,9 @@ func (p *planner) finishCatchingUp(ctx context.Context, m *definition.Mirror) er
 	if err := p.discover(ctx); err != nil && !definition.HasCode(err, stream.CodeLimitExceeded) {
 		return err
 	}
+	if err := p.checkWriters(ctx, m); err != nil {
+		return err
+	}
 	// A table that cannot be copied must show before a source is stopped.
 	if _, err := p.CopyLeases(ctx, m, p.source); err != nil {
 		return err
@@ -172,6 +175,9 @@ func (f *follower) drain(ctx context.Context, st *definition.Stream) error {
 	}
 	if !f.fenced || f.remote.Role.State != mirror.Stopped {
 		f.fenced = false
+		if err := f.awaitWriters(ctx); err != nil {
+			return err
+		}
 		if err := source.StopWrites(ctx, f.remote.Stream); err != nil {
 			return err
 		}

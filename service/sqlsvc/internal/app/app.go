@@ -59,6 +59,8 @@ type Summary struct {
 	Generation int64 `json:"generation"`
 	CreatedMs  int64 `json:"createdMs"`
 	UpdatedMs  int64 `json:"updatedMs"`
+
+	Mirror Mirror `json:"mirror,omitzero"`
 }
 
 // Application is everything that is stored about an application, except for its checkpoints.

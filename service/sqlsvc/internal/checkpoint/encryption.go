@@ -118,10 +118,13 @@ func keyError(err error) error {
 	return fmt.Errorf("the state and output are encrypted with the key of the source, which cannot be used: %w", err)
 }
 
-// open returns the entries of a queue's item. A plain item begins with the high byte of a length
-// below 16 MiB, which is zero, so it cannot be mistaken for an envelope.
+// isSealed reports whether a queue's item is an envelope. A plain item begins with the high byte of a
+// length below 16 MiB, which is zero, so it cannot be mistaken for one.
+func isSealed(item kv.Item) bool { return len(item.Value) > 0 && item.Value[0] == envelope.Version }
+
+// open returns the entries of a queue's item.
 func (q *Queue) open(ctx context.Context, item kv.Item) ([]byte, error) {
-	if len(item.Value) == 0 || item.Value[0] != envelope.Version {
+	if !isSealed(item) {
 		return item.Value, nil
 	}
 	value, err := q.keys.Open(ctx, item.Value, place(q.partition, item.Key))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"maps"
 	"math"
 	"slices"
 
@@ -30,6 +31,8 @@ var ErrFenced = jobs.ErrFenced
 // depends on no clock. It is not safe for concurrent use, and must be dropped after any error.
 type Lease struct {
 	jobs.Fence // on the head
+	// CountEvents lets Image.Delivered succeed while the application keeps writing. It needs format version 7.
+	CountEvents bool
 
 	keys *envelope.Keys
 	head head
@@ -138,7 +141,9 @@ func (c *Change) Merge(later Change) {
 
 // Commit applies a change, retrying temporary errors until ctx ends. Chunks that do not fit into
 // the transaction are written ahead of it, where no reader looks until the head includes them.
-func (l *Lease) Commit(ctx context.Context, c Change) error {
+func (l *Lease) Commit(ctx context.Context, c Change) error { return l.change(ctx, c, len(c.Setup) > 0) }
+
+func (l *Lease) change(ctx context.Context, c Change, replaceSetup bool) error {
 	next := l.head
 	next.Progress = c.Progress
 	if c.Key != nil || c.Snapshot {
@@ -149,7 +154,7 @@ func (l *Lease) Commit(ctx context.Context, c Change) error {
 		return err
 	}
 	var txn kv.Txn
-	next.Setup.write(&txn, setupPrefix, c.Setup, len(c.Setup) > 0, false)
+	next.Setup.write(&txn, setupPrefix, c.Setup, replaceSetup, false)
 	next.Log.write(&txn, logPrefix, c.Log, c.Snapshot, key.active())
 	for ; len(txn.Put) > txnChunks; txn.Put = txn.Put[txnChunks:] {
 		if err := l.commit(ctx, l.head, kv.Txn{Put: key.chunks(txn.Put[:txnChunks:txnChunks])}); err != nil {
@@ -159,6 +164,13 @@ func (l *Lease) Commit(ctx context.Context, c Change) error {
 	txn.Put = key.chunks(txn.Put)
 	if err := next.emit(&txn, c.Output, key); err != nil {
 		return err
+	}
+	if l.CountEvents && len(txn.Emit) > 0 {
+		next.Events = map[string]int64{}
+		maps.Copy(next.Events, l.head.Events)
+		for _, e := range txn.Emit {
+			next.Events[e.Stream]++
+		}
 	}
 	return l.commit(ctx, next, txn)
 }

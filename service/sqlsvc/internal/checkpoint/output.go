@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/runnel-io/runnel/internal/aws/envelope"
@@ -77,6 +78,8 @@ func (l *Lease) Discard(ctx context.Context, t Target) error {
 	next := l.head
 	next.Targets = slices.DeleteFunc(slices.Clone(next.Targets), func(other Target) bool { return other == t })
 	if t.Queue == "" {
+		next.Events = maps.Clone(next.Events)
+		delete(next.Events, t.Stream)
 		return l.commit(ctx, next, kv.Txn{DiscardEvents: []string{t.Stream}})
 	}
 	return l.commit(ctx, next, kv.Txn{DeleteRanges: []kv.Range{kv.Prefix([]byte(t.queuePrefix()))}, Delete: [][]byte{t.sizeKey()}})

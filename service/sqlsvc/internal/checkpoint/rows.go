@@ -51,6 +51,8 @@ type head struct {
 	Progress   Progress `json:"progress"`
 	Targets    []Target `json:"targets,omitempty"` // that may have undelivered records
 	NextQueued uint64   `json:"nextQueued,omitempty"`
+	// Events counts what has been put into each stream's outbox; see Lease.CountEvents.
+	Events map[string]int64 `json:"events,omitempty"`
 	// Key, if set, encrypts new chunks of the log and new output.
 	Key *envelope.Ref `json:"key,omitempty"`
 }

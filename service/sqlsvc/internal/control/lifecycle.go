@@ -55,6 +55,9 @@ func (m *Manager) Start(ctx context.Context, may Authorize, k app.Key, inputID s
 		if from.Position == app.AtTimestamp {
 			a.Run.FromMs = from.TimestampMs
 		}
+		if m.StreamOf(a.Input.Source) != a.Mirror.Copy { // it is no standby without its copy
+			a.Mirror.Copy = 0
+		}
 		a.StopReason = ""
 		request(a, app.Starting)
 		return nil

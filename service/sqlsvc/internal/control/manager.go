@@ -105,16 +105,21 @@ func (m *Manager) admit(ctx context.Context, by *auth.Caller, may Authorize, a *
 	if err := m.admitSchemas(ctx, &a.Definition); err != nil {
 		return err
 	}
-	if group, name := a.LogNames(); group != "" {
-		if err := deny.Check(may, logsink.GroupARN(a.Realm, group)+":log-stream:"+name, "logs:PutLogEvents"); err != nil {
-			return err
-		}
+	if err := checkLogging(may, a); err != nil {
+		return err
 	}
 	assignIDs(a)
 	if err := m.bindRoles(ctx, by, a, wasNamed); err != nil {
 		return err
 	}
 	return m.AuthorizeAll(ctx, m.delegate(may, a), &a.Definition)
+}
+
+func checkLogging(may Authorize, a *app.Application) error {
+	if group, name := a.LogNames(); group != "" {
+		return deny.Check(may, logsink.GroupARN(a.Realm, group)+":log-stream:"+name, "logs:PutLogEvents")
+	}
+	return nil
 }
 
 // admitSchemas stores inferred schemas as declared ones while the cluster may have nodes that know

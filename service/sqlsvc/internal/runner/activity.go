@@ -100,6 +100,9 @@ func (r *Runner) handleActivity(ctx context.Context, id string) (Activity, error
 	if a, ok := r.waitingActivity(id); ok {
 		return a, nil
 	}
+	if a, ok := r.held.Load(id); ok {
+		return a.(Activity), nil
+	}
 	s, err := r.session(id)
 	if err != nil {
 		return Activity{}, err

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/service/internal/mirrored"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 )
 
@@ -19,6 +21,7 @@ func (r *Runner) Conditions() (all []health.Condition) {
 	}
 	for _, a := range r.applications() {
 		switch {
+		case a.Mirror.Copy != 0 && mirrored.StateOf(r.broker, a.Mirror.Copy) == mirror.Copying: // the source reports it
 		case a.StoppedByRestore():
 			all = append(all, a.AsPaused().Condition())
 		case a.Status == app.Ready && a.StopReason != "":

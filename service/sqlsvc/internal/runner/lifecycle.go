@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service/internal/jobs"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -52,6 +53,10 @@ func (g *generation) run(ctx context.Context) error {
 	if g.stopReason == "" {
 		began := time.Now()
 		err := g.runner.attempt(ctx, g.app)
+		for errors.Is(err, errHoldChanged) && ctx.Err() == nil {
+			began = time.Now()
+			err = g.runner.attempt(ctx, g.app)
+		}
 		p, hasPanicked := errors.AsType[*panicked](err)
 		if time.Since(began) > jobs.HealthyAfter && (!hasPanicked || !p.starting) {
 			g.panics = 0
@@ -97,10 +102,8 @@ func (r *Runner) attempt(ctx context.Context, seen app.Summary) error {
 	case a.Status == app.Deleting:
 		return r.remove(ctx, a, lease)
 	}
-	if reason := a.RestoreReason(r.cfg.ClusterID()); reason != "" {
-		return failure{errors.New(reason)}
-	}
-	return r.runSession(ctx, a, lease)
+	lease.CountEvents = r.cfg.FormatVersion() >= metadata.VersionStrictAuth
+	return r.runUnlessHeld(ctx, a, lease)
 }
 
 func (r *Runner) remove(ctx context.Context, a *app.Application, lease *checkpoint.Lease) error {

@@ -42,7 +42,7 @@ type Config struct {
 	Logger    *slog.Logger
 	Logs      logsink.Sink  // for the applications' owners; may be nil
 	ClusterID func() string // as in app.Run.Cluster
-	// FormatVersion returns the cluster's format version. It is called only for an encrypted source.
+	// FormatVersion returns the cluster's format version.
 	FormatVersion func() uint32
 	// Authorize, if set, returns an error unless an application has the rights now.
 	Authorize func(*app.Application, []rolebind.Right) error
@@ -66,6 +66,7 @@ type Runner struct {
 	broker *broker.Broker
 	owner  jobs.Owner
 	budget *budget
+	held   sync.Map // of Activity, by application ID; see showHeld
 
 	mu       sync.Mutex
 	known    []app.Summary

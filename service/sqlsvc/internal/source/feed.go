@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/host/supervise"
@@ -95,6 +96,16 @@ func (e Env) NewFeed(cfg Config) (*Feed, error) {
 	}
 	f := &Feed{env: e, cfg: cfg, timeMs: cfg.TimeMs, reader: e.newReader(cfg.Input.Source, upstream, cfg.Cursor)}
 	f.reader.Ordered, f.reader.OnWait = cfg.ArrivalTime, f.recovered
+	lookup := f.reader.Lookup
+	f.reader.Lookup = func() (*metadata.Stream, error) {
+		s, err := lookup()
+		if read := f.reader.Offsets.Stream; err == nil && read != 0 && read != s.ID && s.Settings().Mirror.Copied() {
+			// Unlike a stream that is created again, a copy can have the records that were already read.
+			return nil, stream.Errorf(stream.CodeInUse, "The source %s has been replaced by a mirror's copy, and reading that from its start could repeat "+
+				"the output. Stop the application, and start it from NOW, TRIM_HORIZON or a time.", cfg.Input.Source.ARN)
+		}
+		return s, err
+	}
 	return f, f.makeDecoders(false)
 }
 
