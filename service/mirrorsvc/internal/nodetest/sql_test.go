@@ -288,6 +288,30 @@ func TestForcedPromotionSkipsNoSQLRow(t *testing.T) {
 	})
 }
 
+func TestBusySQLApplicationResumesNearItsEndAfterAForcedPromotion(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		a.createStream("orders", 2)
+		a.createStream("passed", 1)
+		a.addApplication("pass", passThrough, sqlStream("orders"), sqlStream("passed"))
+		b.mirror("m", a, "*")
+		for i := range 300 {
+			w.check(a.tryPutRows(orderRows(i, 1)))
+			time.Sleep(50 * time.Millisecond)
+		}
+		a.kill()
+		b.promote("m", true)
+		time.Sleep(10 * time.Second)
+		orders, passed := b.rowsOf("orders"), b.rowsOf("passed")
+		if repeats := len(passed) - len(orders); len(orders) < 250 || repeats > 120 {
+			t.Errorf("%d of %d rows were repeated, which is more than six seconds' worth", repeats, len(orders))
+		}
+		if passed = slices.Compact(passed); slices.ContainsFunc(orders, func(row string) bool { return !slices.Contains(passed, row) }) {
+			t.Error(sameLines(passed, orders))
+		}
+	})
+}
+
 func TestPromotionNamesSQLObstaclesBeforeItStopsAnything(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		a, b := w.consumerSite(1), w.consumerSite(1)

@@ -9,7 +9,7 @@ import (
 // Mirror is an application's part in a mirror between two clusters. It is zero for most applications, and
 // needs format version 7.
 type Mirror struct {
-	// Origin is the ID of the application in the cluster where a user created it, if that is another.
+	// Origin is the ID of the application in the cluster where a user created it, once a mirror has updated it here.
 	Origin string `json:"origin,omitempty"`
 	// Copy marks a standby. It is the stream that it may read, and is cleared by the promotion.
 	Copy stream.StreamID `json:"copy,omitempty"`

@@ -24,7 +24,7 @@ var realm = stream.Realm{Account: "111122223333", Region: "eu-west-1"}
 func TestGoldenRows(t *testing.T) {
 	columns := []format.Column{{Name: "n", Mapping: "$.n", Type: "INT"}}
 	a := &Application{
-		Summary: Summary{Key{realm, "shop"}, "abcdefghijklmnopqrstuvwxyz", Ready, "too much state", 2, 3, 4000, 5000},
+		Summary: Summary{Key{realm, "shop"}, "abcdefghijklmnopqrstuvwxyz", Ready, "too much state", 2, 3, 4000, 5000, Mirror{}},
 		Definition: Definition{
 			"a shop", "SELECT 1;", "arn:role",
 			&Input{"1.1", "IN", NewResource(Delivery, realm, "in"), new(NewResource(Function, realm, "f:1")), 2, format.Schema{Format: format.JSON, RowPath: "$", Columns: columns}, "orders"},
@@ -68,6 +68,10 @@ func TestGoldenRows(t *testing.T) {
 	}
 	if decoded, err := decode(detail); !reflect.DeepEqual(decoded, a) {
 		t.Errorf("decoded %+v, %v", decoded, err)
+	}
+	a.Mirror = Mirror{"origin", 7}
+	if marked, _ := encodeRow(a.Summary); !strings.HasSuffix(string(marked), `"updatedMs":5000,"mirror":{"origin":"origin","copy":7}}`) {
+		t.Errorf("the summary of a standby is %s", marked)
 	}
 	for _, bad := range [][]byte{nil, detail[:len(detail)-1], []byte("\x02{}")} {
 		if _, err := decode(bad); stream.CodeOf(err) != stream.CodeCorrupt {
