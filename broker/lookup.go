@@ -54,6 +54,17 @@ func (b *Broker) Encrypts(name string) bool {
 	return ok && s.Settings().KeyID != ""
 }
 
+// Numbering returns the stream.ShardInfo.NumberPrefix of a stream, and whether its clients may have sequence numbers
+// that the source of a mirror has issued.
+func (b *Broker) Numbering(name string) (prefix string, foreign bool) {
+	s, ok := b.meta.Stream(name)
+	if !ok {
+		return "", false
+	}
+	set, shards := s.Settings(), s.Shards() // those with foreign numbers come first
+	return set.NumberPrefix, set.NumberPrefix != "" || set.Mirror.Copied() && len(shards) > 0 && shards[0].OriginStart != ""
+}
+
 // ConsumerCreated returns the creation time, in seconds, that appears in a consumer's ARN, or 0 if it
 // does not exist.
 func (b *Broker) ConsumerCreated(of Resource) (second int64) {

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -325,7 +326,7 @@ func TestCopyRejectsBadInput(t *testing.T) {
 		for what, spoil := range map[string]func(*mirror.Record){
 			"a repeated record": func(r *mirror.Record) { *r = c.records[0] },
 			"a huge position":   func(r *mirror.Record) { r.Position = stream.MaxPosition - 2 },
-			"a huge number":     func(r *mirror.Record) { r.Number = "9" + stream.Sequence{}.String() },
+			"a huge number":     func(r *mirror.Record) { r.Number = strings.Repeat("9", 130) },
 			"no time":           func(r *mirror.Record) { r.ArrivedMs = 0 },
 		} {
 			records := c.next(1)

@@ -61,6 +61,9 @@ type ShardInfo struct {
 	// See Origin.
 	OriginStart string `json:"OriginStart,omitempty"`
 	OriginEnd   string `json:"OriginEnd,omitempty"`
+	// NumberPrefix has the digits that the Kinesis API puts in front of each Sequence of the shard. It is empty
+	// unless the stream must continue from greater sequence numbers of a mirror's source.
+	NumberPrefix string `json:"NumberPrefix,omitempty"`
 }
 
 // FilterKind chooses what ListShards lists.

@@ -13,7 +13,7 @@ const (
 	defaultStreams = 100
 	defaultShards  = 1_000
 	maxShardName   = 128
-	maxSequence    = 128
+	maxSequence    = 129
 	maxIterator    = 512
 )
 

@@ -107,6 +107,7 @@ func samples() []Command {
 		&KeepDone{Stream: 7, Epoch: 5},
 		&PurgeKept{Stream: 7, Epoch: 5},
 		&Purged{Stream: 7},
+		&RaiseNumberPrefix{Stream: 7, Prefix: "10"},
 	}
 }
 

@@ -85,6 +85,7 @@ var commandTable = newTable(
 	define(160, (*Machine).setQueue, traits{rate: perAccount(100), freesSpace: true, blockedByBackup: true, minVersion: VersionJournal}),
 	define(200, (*Machine).confirmStrictAuth, traits{minVersion: VersionStrictAuth}),
 	define(201, (*Machine).requireStrictAuth, traits{minVersion: VersionStrictAuth}),
+	define(202, (*Machine).raiseNumberPrefix, traits{blockedByBackup: true, minVersion: VersionStrictAuth}),
 )
 
 // traits are the properties of a command besides its encoding and its effect.

@@ -29,7 +29,7 @@ var releasedNumbers = map[byte]string{
 	66: "BeginRestore", 67: "FinishRestore", 68: "CreateCopy", 69: "ReshardCopy", 70: "SetRole",
 	72: "RejoinCopy",
 	58: "SetUndoPeriod", 59: "SetProtection", 60: "DeleteAtOnce", 61: "Undelete", 62: "RestoreRetention", 63: "KeepDone", 64: "PurgeKept", 65: "Purged",
-	200: "ConfirmStrictAuth", 201: "RequireStrictAuth",
+	200: "ConfirmStrictAuth", 201: "RequireStrictAuth", 202: "RaiseNumberPrefix",
 }
 
 // lastOfVersion3 is the highest number that a binary of format version 3 can decode.

@@ -98,6 +98,7 @@ func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 		"0705",
 		"0705",
 		"07",
+		"07" + "023130",
 	}
 	for i, c := range samples() {
 		head := "01" + hex.EncodeToString([]byte{specOf(c).number}) + "d209"

@@ -49,7 +49,10 @@ func minVersionOf(c Command) uint32 {
 	if create, ok := c.(*CreateStream); ok && create.Settings.Compression != compression.Default {
 		return VersionRepair
 	}
-	if restore, ok := c.(*BeginRestore); ok && restore.Settings.Protected {
+	if restore, ok := c.(*BeginRestore); ok && (restore.Settings.Protected || restore.Settings.NumberPrefix != "") {
+		return VersionStrictAuth
+	}
+	if create, ok := c.(*CreateCopy); ok && create.Settings.NumberPrefix != "" {
 		return VersionStrictAuth
 	}
 	return specOf(c).minVersion

@@ -83,6 +83,8 @@ type Settings struct {
 	// Protected makes deleting the stream and shortening its retention fail.
 	Protected bool `json:",omitzero"`
 	Kept      Kept `json:",omitzero"`
+	// NumberPrefix is as in stream.ShardInfo. It only rises, and a restored stream keeps it.
+	NumberPrefix string `json:",omitzero"`
 }
 
 // newSettings are what a new stream begins with.

@@ -3,6 +3,7 @@ package metadata
 import (
 	"fmt"
 
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/storage"
 	"github.com/runnel-io/runnel/storage/key"
 	"github.com/runnel-io/runnel/stream"
@@ -28,6 +29,8 @@ func (s *Settings) fields(f *codec) {
 	f.AddedRole(5, &s.Mirror)
 	f.AddedBool(6, &s.Protected)
 	f.addedKept(7, &s.Kept)
+	f.AddedString(8, &s.NumberPrefix)
+	f.Require(mirror.ValidPrefix(s.NumberPrefix))
 }
 
 func (f *codec) tags(v *[]Tag) {

@@ -119,9 +119,7 @@ func (s *server) startOf(ctx context.Context, meta *metadata.Stream, req *runnel
 	}
 	switch start := req.GetStart().(type) {
 	case *runnelv1.BrowseRecordsRequest_Sequence:
-		if c, err = cursorAt(meta, start.Sequence); err != nil && meta.Settings().Mirror.Copied() {
-			c, err = s.cursorInCopy(ctx, meta, shard, start.Sequence)
-		}
+		c, err = s.cursorInAny(ctx, meta, shard, start.Sequence)
 	case *runnelv1.BrowseRecordsRequest_Token:
 		c, err = shardscan.ParseToken(start.Token)
 	default:

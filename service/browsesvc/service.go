@@ -59,7 +59,7 @@ func (s *server) resource(_ context.Context, req interface{ GetStream() string }
 
 // cursorAt returns a forward cursor at a sequence number, for that number's shard.
 func cursorAt(meta *metadata.Stream, sequence string) (shardscan.Cursor, error) {
-	seq, err := stream.ParseSequence(sequence)
+	seq, err := mirror.ParseOwn(meta.Settings().NumberPrefix, sequence)
 	if err != nil {
 		return shardscan.Cursor{}, stream.Errorf(stream.CodeInvalidArgument, "%.80q is not a sequence number; copy all 56 digits of one", sequence)
 	}
@@ -73,10 +73,22 @@ func cursorAt(meta *metadata.Stream, sequence string) (shardscan.Cursor, error) 
 	return shardscan.At(meta, sh, seq.Position), nil
 }
 
-// cursorInCopy is cursorAt for a number that the source of a copied stream may have issued.
-func (s *server) cursorInCopy(ctx context.Context, meta *metadata.Stream, shard int64, number string) (shardscan.Cursor, error) {
-	if index, ok := mirror.ShardOf(number); ok && shard == shardscan.AllShards {
-		shard = int64(index)
+// cursorInAny is cursorAt that also takes the numbers of a mirror's source. Those need not name their shard, so
+// the chosen shard counts if it has such numbers.
+func (s *server) cursorInAny(ctx context.Context, meta *metadata.Stream, shard int64, number string) (shardscan.Cursor, error) {
+	c, err := cursorAt(meta, number)
+	if chosen, ok := meta.Shard(uint32(shard)); !meta.Settings().Mirror.Copied() || err == nil && ok && chosen.OriginStart == "" {
+		return c, err
+	}
+	if shard == shardscan.AllShards {
+		if all := meta.Shards(); len(all) == 1 {
+			shard = int64(all[0].ID.Index)
+		} else if index, ok := mirror.ShardOf(number); ok {
+			shard = int64(index)
+		}
+	}
+	if err == nil && c.Shard != shard { // an own number names its shard
+		return c, nil
 	}
 	sh, ok := meta.Shard(uint32(shard))
 	if !ok {

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/host/supervise"
+	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/service/tablesvc/internal/store"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -36,9 +37,13 @@ func (s *Service) conditions() (all []health.Condition) {
 func (s *Service) leaseReaders(ctx context.Context) (readers []caps.Reader, err error) {
 	c := s.env.Broker.Cluster()
 	c.Supervisor().Service(supervise.Tables).Do(func() { // a panic must not reach the broker
-		readers, err = s.tables.LeaseReaders(ctx, store.Streams{Metadata: c.Metadata(), HasRecord: s.hasRecord})
+		readers, err = s.tables.LeaseReaders(ctx, store.Streams{Metadata: c.Metadata(), HasRecord: s.hasRecord, Locate: s.locate})
 	})
 	return readers, err
+}
+
+func (s *Service) locate(ctx context.Context, name string, shard uint32, from stream.From) (stream.Position, error) {
+	return shardscan.Locate(ctx, s.env.Broker, name, shard, from)
 }
 
 func (s *Service) hasRecord(ctx context.Context, id stream.ShardID, seq stream.Sequence) (bool, error) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/host/supervise"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -116,19 +117,25 @@ func (s *server) locate(ctx context.Context, in *metadata.Stream, c *runnelv1.La
 	if err != nil || !ok || shard.Phase == metadata.Planned {
 		return checkpoint{problem: "the stream has no such shard"}, nil
 	}
-	switch seq, err := stream.ParseSequence(c.GetSequenceNumber()); {
-	case c.GetSequenceNumber() == "": // the trim horizon
+	number := c.GetSequenceNumber()
+	if number == "" { // the trim horizon
 		return checkpoint{shard: shard, next: 1}, nil
-	case err == nil && seq.Shard == index && seq.CreatedSec == shard.CreatedSec:
-		found := checkpoint{shard: shard, next: seq.Position + 1}
-		if verify {
-			found.recordExists, err = s.hasRecord(ctx, shard.ID, seq)
-		}
-		return found, err
-	case in.Settings().Mirror.Copied():
-		return s.locateInCopy(ctx, in, shard, c.GetSequenceNumber(), verify), nil
 	}
-	return notFromShard, nil
+	seq, err := mirror.ParseOwn(in.Settings().NumberPrefix, number)
+	own := err == nil && seq.Shard == index && seq.CreatedSec == shard.CreatedSec
+	if shard.OriginStart != "" { // only the broker can tell the source's numbers from the copy's
+		if found := s.locateInCopy(ctx, in, shard, number, verify); !own || found.next != seq.Position+1 {
+			return found, nil
+		}
+	}
+	if !own {
+		return notFromShard, nil
+	}
+	found := checkpoint{shard: shard, next: seq.Position + 1}
+	if verify {
+		found.recordExists, err = s.hasRecord(ctx, shard.ID, seq)
+	}
+	return found, err
 }
 
 // locateInCopy resolves a sequence number that the source of a copied stream may have issued.

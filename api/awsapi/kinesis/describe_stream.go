@@ -100,12 +100,12 @@ func shardMembers(o shape.Out, sh *broker.ShardInfo) {
 	}
 	hashKeyRange(o, sh.Range)
 	o.Struct("SequenceNumberRange", func(o shape.Out) {
-		o.Text("StartingSequenceNumber", cmp.Or(sh.OriginStart, sh.Start.String()))
-		if sh.OriginStart != "" { // a mirror must not parse positions from these numbers
+		o.Text("StartingSequenceNumber", cmp.Or(sh.OriginStart, sh.NumberPrefix+sh.Start.String()))
+		if sh.OriginStart != "" || sh.NumberPrefix != "" { // a mirror must not parse positions from these numbers
 			o.Bool("ForeignSequenceNumbers", true)
 		}
 		if sh.Closed {
-			o.Text("EndingSequenceNumber", cmp.Or(sh.OriginEnd, sh.End.String()))
+			o.Text("EndingSequenceNumber", cmp.Or(sh.OriginEnd, sh.NumberPrefix+sh.End.String()))
 		}
 	})
 }

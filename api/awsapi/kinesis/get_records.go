@@ -104,7 +104,7 @@ func readResult(o shape.Out, res *broker.ReadResult) {
 	if res.NextToken == "" && len(res.Children) > 0 {
 		childShards(o, res.Children)
 	}
-	recordList(o, res.Records())
+	recordList(o, res.Shard.NumberPrefix, res.Records())
 }
 
 // childShards writes the shards that go on where a closed one ends.
@@ -120,9 +120,9 @@ func childShards(o shape.Out, children []broker.ChildShard) {
 	})
 }
 
-func recordList(o shape.Out, records iter.Seq2[broker.Stamp, stream.Record]) {
+func recordList(o shape.Out, prefix string, records iter.Seq2[broker.Stamp, stream.Record]) {
 	o.List("Records", func(o shape.Out) {
-		var text seqtext.Writer
+		text := seqtext.Writer{Prefix: prefix}
 		for stamp, rec := range records {
 			o.BeginStructure()
 			if stamp.Origin != nil {

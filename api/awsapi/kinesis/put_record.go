@@ -68,11 +68,20 @@ func (s service) doPutRecord(ctx context.Context, r *awsapi.Request, u *Usage) (
 		return nil, results[0].Err
 	}
 	sealed := s.broker.Encrypts(name)
+	prefix, _ := s.numbering(name)
 	return func(o shape.Out) {
 		o.Text("ShardId", stream.ShardName(results[0].Shard))
-		o.Text("SequenceNumber", results[0].Sequence.String())
+		o.Text("SequenceNumber", prefix+results[0].Sequence.String())
 		encryption(o, sealed)
 	}, nil
+}
+
+// numbering calls broker.Broker.Numbering, which the released interface Broker cannot have.
+func (s service) numbering(name string) (prefix string, foreign bool) {
+	if b, ok := s.broker.(interface{ Numbering(string) (string, bool) }); ok {
+		return b.Numbering(name)
+	}
+	return "", false
 }
 
 func (s service) checkOrdering(ctx context.Context, name string, r *awsapi.Request) error {
@@ -87,6 +96,9 @@ func (s service) checkOrdering(ctx context.Context, name string, r *awsapi.Reque
 	})
 	if err != nil {
 		return err
+	}
+	if _, foreign := s.numbering(name); foreign { // any number may be the source's
+		return nil
 	}
 	text := r.Text("SequenceNumberForOrdering")
 	soon := time.Now().Add(time.Minute).Unix() // the arrival of the newest record may be a little ahead

@@ -64,9 +64,10 @@ func (s service) doPutRecords(ctx context.Context, r *awsapi.Request, u *Usage) 
 	}
 	u.stored(records, results)
 	sealed := s.broker.Encrypts(name)
+	prefix, _ := s.numbering(name)
 	return func(o shape.Out) {
 		encryption(o, sealed)
-		putResults(o, results)
+		putResults(o, prefix, results)
 	}, nil
 }
 
@@ -115,7 +116,7 @@ func recordsOf(r *awsapi.Request) ([]broker.PutRecord, error) {
 	return records, nil
 }
 
-func putResults(o shape.Out, results []broker.PutResult) {
+func putResults(o shape.Out, prefix string, results []broker.PutResult) {
 	failed := 0
 	for i := range results {
 		if results[i].Err != nil {
@@ -124,7 +125,7 @@ func putResults(o shape.Out, results []broker.PutResult) {
 	}
 	o.Int("FailedRecordCount", int64(failed))
 	o.List("Records", func(o shape.Out) {
-		var text seqtext.Writer
+		text := seqtext.Writer{Prefix: prefix}
 		for i := range results {
 			o.BeginStructure()
 			if err := results[i].Err; err != nil {

@@ -146,11 +146,11 @@ func (f *feed) idle() broker.SubscriptionEvent {
 // subscriptionEvent writes a SubscribeToShardEvent. That it has no ContinuationSequenceNumber is
 // how clients know the end of a shard.
 func subscriptionEvent(o shape.Out, e *broker.SubscriptionEvent) {
-	recordList(o, e.Records())
+	recordList(o, e.Shard.NumberPrefix, e.Records())
 	o.Int("MillisBehindLatest", e.MillisBehind)
 	if e.Ended {
 		childShards(o, e.Children)
 		return
 	}
-	o.Text("ContinuationSequenceNumber", e.Continuation.String())
+	o.Text("ContinuationSequenceNumber", e.Shard.NumberPrefix+e.Continuation.String())
 }

@@ -102,7 +102,7 @@ func (svc *Service) listShards(name string, f stream.ShardFilter, after int64, l
 		if len(shards) == limit {
 			return shards, true, nil
 		}
-		shards = append(shards, shardgroup.ShardInfo(sh))
+		shards = append(shards, shardgroup.ShardInfo(s, sh))
 	}
 	return shards, false, nil
 }

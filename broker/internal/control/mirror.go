@@ -46,6 +46,12 @@ func (svc *Service) RejoinCopyLocal(ctx context.Context, c *metadata.RejoinCopy)
 	return err
 }
 
+// RaiseNumberPrefixLocal proposes c on the metadata leader.
+func (svc *Service) RaiseNumberPrefixLocal(ctx context.Context, c *metadata.RaiseNumberPrefix) error {
+	_, err := svc.propose(ctx, c)
+	return err
+}
+
 // changeRole is the only step of an OpRole.
 func (svc *Service) changeRole(ctx context.Context, s *metadata.Stream) (err error) {
 	if role := s.Settings().Mirror; role.State == mirror.Copying { // only RejoinCopy leads there

@@ -8,6 +8,7 @@ import (
 	"github.com/runnel-io/runnel/broker/internal/shardgroup"
 	"github.com/runnel-io/runnel/broker/shardlog"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -154,17 +155,14 @@ func (svc *Service) position(ctx context.Context, r shardgroup.ShardRef, g *shar
 	}
 	switch from.Kind {
 	case stream.AtSequence, stream.AfterSequence:
-		if isForeign(r.Shard, from.Sequence) {
+		if svc.mayBeForeign(r, from.Sequence) {
 			return svc.foreignPosition(ctx, r, from)
 		}
 		seq, err := svc.parseSequence(r, from.Sequence, c.Caller)
 		if err != nil {
 			return 0, err
 		}
-		if from.Kind == stream.AfterSequence || seq == seq.Gap() {
-			return seq.Position + 1, nil
-		}
-		return max(seq.Position, 1), nil
+		return ownPosition(seq, from.Kind == stream.AfterSequence), nil
 	case stream.AtPosition:
 		return max(from.Position, 1), nil
 	case stream.Latest:
@@ -212,20 +210,17 @@ func wrongFrom(k stream.FromKind, has string) *stream.Error {
 // parseSequence parses a client's sequence number and checks that it belongs to the shard.
 func (svc *Service) parseSequence(r shardgroup.ShardRef, text, call string) (stream.Sequence, error) {
 	of, name := svc.account.Realm().Split(svc.account.Realm().Shown(r.Stream.Name))
-	seq, err := stream.ParseSequence(text)
+	set := r.Stream.Settings()
+	seq, err := mirror.ParseOwn(set.NumberPrefix, text)
 	if err != nil {
 		return seq, stream.Errorf(stream.CodeInvalidArgument,
 			"StartingSequenceNumber %s used in %s on shard %s in stream %s under account %s is invalid.",
 			text, call, r.Shard.ID.Name(), name, of.Account)
 	}
 	if seq.Shard != r.Shard.ID.Index {
-		return seq, stream.Errorf(stream.CodeInvalidArgument,
-			"Invalid StartingSequenceNumber. It encodes %s, while it was used in a call to a shard with %s",
-			stream.ShardName(seq.Shard), r.Shard.ID.Name())
+		return seq, errOtherShard(r, seq)
 	}
-	// A number without times is a bare position. The Spark connector seeks by position, and cannot derive a
-	// copy's own numbers from the foreign ones that it is shown.
-	if seq.CreatedSec == 0 && seq.ArrivedSec == 0 && r.Stream.Settings().Mirror.Copied() {
+	if isBare(seq) && (set.Mirror.Copied() || set.NumberPrefix != "") {
 		return seq, nil
 	}
 	// The creation second is greater than that of any shard with this index in
@@ -236,6 +231,12 @@ func (svc *Service) parseSequence(r shardgroup.ShardRef, text, call string) (str
 			text, call, r.Shard.ID.Name(), name, of.Account)
 	}
 	return seq, nil
+}
+
+func errOtherShard(r shardgroup.ShardRef, seq stream.Sequence) error {
+	return stream.Errorf(stream.CodeInvalidArgument,
+		"Invalid StartingSequenceNumber. It encodes %s, while it was used in a call to a shard with %s",
+		stream.ShardName(seq.Shard), r.Shard.ID.Name())
 }
 
 // latest returns the position after every record acknowledged before the call.

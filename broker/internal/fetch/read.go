@@ -213,7 +213,9 @@ func (svc *Service) readPeer(ctx context.Context, node string, r shardgroup.Shar
 		return p, err
 	}
 	if p.Shard.ID != r.Shard.ID { // the result of a poll lacks it
-		p.Shard = shardgroup.ShardInfo(r.Shard)
+		if p.Shard, err = svc.promotedInfo(ctx, r); err != nil {
+			return Part{}, err
+		}
 	}
 	for i := range p.Blocks {
 		if req.accepts(p.Blocks[i].Block) {
@@ -361,7 +363,12 @@ func (svc *Service) readPart(ctx context.Context, r shardgroup.ShardRef, g *shar
 	if blocks, err = svc.keys.OpenBlocks(ctx, r, g, blocks); err != nil {
 		return Part{}, err
 	}
-	p := Part{Shard: shardgroup.ShardInfo(r.Shard), Next: next}
+	p := Part{Next: next}
+	if st.Mirror.Copying() || st.Phase == shardlog.Prepared {
+		p.Shard = shardgroup.ShardInfo(r.Stream, r.Shard)
+	} else if p.Shard, err = svc.promotedInfo(ctx, r); err != nil {
+		return Part{}, err
+	}
 	p.Blocks = slices.Grow(p.Blocks, len(blocks))
 	err = p.fill(blocks, req, func(b stream.Block) (stream.Block, error) {
 		return svc.keys.ExpandBorrowed(req.memory.Arena, r, g.ID, b)
@@ -459,7 +466,7 @@ func (svc *Service) finishPart(r shardgroup.ShardRef, p *Part, st shardlog.Shard
 	if !ok || sh.Phase != metadata.Closed {
 		return // the shard map has not switched yet
 	}
-	p.Shard = shardgroup.ShardInfo(sh)
+	p.Shard = shardgroup.ShardInfo(s, sh)
 	p.Children = childShards(s, sh.ID.Index)
 	p.Ended = len(p.Children) > 0
 }

@@ -47,6 +47,7 @@ type Service struct {
 
 	claims  claims
 	watches watches
+	asked   askedNumbers
 	ticks   singleflight.Group
 
 	tokens    tokenCache

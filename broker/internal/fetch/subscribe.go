@@ -95,7 +95,7 @@ func (svc *Service) Subscribe(ctx context.Context, name, shard string, from stre
 	} else if again {
 		return svc.Subscribe(ctx, name, shard, from)
 	}
-	return &Subscription{svc: svc, r: r, shard: shardgroup.ShardInfo(r.Shard), next: next, behind: from.Kind != stream.Latest}, nil
+	return &Subscription{svc: svc, r: r, shard: shardgroup.ShardInfo(r.Stream, r.Shard), next: next, behind: from.Kind != stream.Latest}, nil
 }
 
 // SubscribeOn is Subscribe with options.

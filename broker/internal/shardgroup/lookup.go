@@ -66,10 +66,11 @@ func FutureTimestamp(ms, nowMs int64) *stream.Error {
 }
 
 // ShardInfo returns the public description of a shard.
-func ShardInfo(sh *metadata.Shard) stream.ShardInfo {
+func ShardInfo(s *metadata.Stream, sh *metadata.Shard) stream.ShardInfo {
 	info := stream.ShardInfo{
 		ID: sh.ID, Range: sh.Range, Start: stream.StartingSequence(sh.CreatedSec, sh.ID.Index),
 		Parent: sh.Parent, AdjacentParent: sh.Adjacent, OpenedMs: sh.OpenedMs, OriginStart: sh.OriginStart,
+		NumberPrefix: s.Settings().NumberPrefix,
 	}
 	if sh.Phase == metadata.Closed {
 		info.Closed = true

@@ -31,6 +31,9 @@ func (svc *Service) Append(ctx context.Context, a mirror.Append) (mirror.Place, 
 	}
 	for {
 		c, err := nextBatch(ref.Shard, a.After, a.Records)
+		if err == nil {
+			err = svc.checkNumbers(ctx, ref.Stream, ref.Shard, a.After, c.Last)
+		}
 		if err != nil {
 			return mirror.Place{}, err
 		}

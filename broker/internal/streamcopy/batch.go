@@ -58,6 +58,9 @@ func nextBatch(sh *metadata.Shard, after mirror.Place, records []mirror.Record) 
 	count, keyBytes, dataBytes := 0, 0, 0
 	for ; count < len(records); count++ {
 		r := &records[count]
+		if (r.Number == "") != (records[0].Number == "") { // checkNumbers looks only at the ends of a batch
+			break
+		}
 		keyBytes += usualPrefixBytes + len(r.Number) + len(r.PartitionKey)
 		if dataBytes += len(r.Data) + stream.BlockRecordOverhead; count > 0 && keyBytes+dataBytes > batchBytes {
 			break
@@ -65,9 +68,8 @@ func nextBatch(sh *metadata.Shard, after mirror.Place, records []mirror.Record) 
 	}
 	c := appendCall{Shard: sh.ID, After: after.Position, Last: after, Records: storedRecords{make([]stream.Record, count)}}
 	keys := make([]byte, 0, keyBytes) // only appended to, so the strings in it never change
-	ownStart := stream.StartingSequence(sh.CreatedSec, sh.ID.Index).String()
 	for i := range c.Records.all {
-		s, problem := stamp(sh, ownStart, c.Last, &records[i])
+		s, problem := stamp(sh, c.Last, &records[i])
 		if problem != "" {
 			return c, invalid("cannot copy the record after position %d of %s: %s", c.Last.Position, sh.ID.Name(), problem)
 		}
@@ -84,7 +86,7 @@ func nextBatch(sh *metadata.Shard, after mirror.Place, records []mirror.Record) 
 
 // stamp gives a record its place after last, or says why it has none. Searches of the copy depend on the
 // order of positions, times and numbers.
-func stamp(sh *metadata.Shard, ownStart string, last mirror.Place, r *mirror.Record) (s mirror.Stored, problem string) {
+func stamp(sh *metadata.Shard, last mirror.Place, r *mirror.Record) (s mirror.Stored, problem string) {
 	s = mirror.Stored{Record: r.Record, Previous: last.Position, Place: mirror.Place{Position: r.Position, Number: r.Number, ArrivedMs: r.ArrivedMs}}
 	if r.Number != "" {
 		switch {
@@ -92,8 +94,6 @@ func stamp(sh *metadata.Shard, ownStart string, last mirror.Place, r *mirror.Rec
 			return s, "its sequence number does not belong to the shard"
 		case last.Position != 0 && last.Number == "" || mirror.CompareNumbers(r.Number, last.Number) <= 0:
 			return s, "its sequence number is not greater than the one before"
-		case mirror.CompareNumbers(r.Number, ownStart) >= 0:
-			return s, "its sequence number is too large for this cluster to continue from it"
 		case r.Position == 0:
 			s.Position = last.Position + 1
 		}

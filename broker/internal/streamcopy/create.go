@@ -32,6 +32,12 @@ func (svc *Service) handleCreate(ctx context.Context, c mirror.Create) (stream.S
 	if err != nil {
 		return 0, err
 	}
+	if err := svc.checkPrefix(ctx, c.Stream.NumberPrefix); err != nil {
+		return 0, err
+	}
+	if err := svc.checkStarts(ctx, command.Shards); err != nil {
+		return 0, err
+	}
 	if err := svc.cluster.ReadBarrier(ctx); err != nil {
 		return 0, err
 	}
@@ -77,7 +83,7 @@ func (svc *Service) definition(c mirror.Create) (*metadata.CreateCopy, error) {
 		shards[i].OpenedMs = s.CreatedMs
 	}
 	set := metadata.Settings{
-		MaxRecordKiB: s.MaxRecordKiB, ScatterKeys: s.ScatterKeys, Compression: s.Compression, KeyID: s.KeyID,
+		MaxRecordKiB: s.MaxRecordKiB, ScatterKeys: s.ScatterKeys, Compression: s.Compression, KeyID: s.KeyID, NumberPrefix: s.NumberPrefix,
 		Mirror: mirror.Role{State: mirror.Copying, Mirror: c.Mirror, Source: s.Identity, Epoch: 1},
 	}
 	if s.OnDemand {

@@ -36,6 +36,7 @@ func (svc *Service) Describe(ctx context.Context, name string) (mirror.Local, er
 		OnDemand: set.Mode == metadata.OnDemand, MaxRecordKiB: set.MaxRecordKiB, WarmMiBps: set.WarmMiBps, ScatterKeys: set.ScatterKeys,
 		Compression: set.Compression, Monitored: control.MetricNames(set.Metrics), Policy: set.Policy, KeyID: set.KeyID, Tags: map[string]string{},
 		Protected:         set.Protected,
+		NumberPrefix:      set.NumberPrefix,
 		FilteredConsumers: map[string]string{},
 	}
 	for _, tag := range set.Tags {

@@ -19,7 +19,13 @@ type roleCall struct {
 
 // Promote implements mirror.Streams.
 func (svc *Service) Promote(ctx context.Context, id stream.StreamID) error {
-	return svc.setRole(ctx, roleCall{id, mirror.Copying, mirror.Writable, ""})
+	if err := svc.outnumberSource(ctx, id); err != nil {
+		return err
+	}
+	if err := svc.setRole(ctx, roleCall{id, mirror.Copying, mirror.Writable, ""}); err != nil {
+		return err
+	}
+	return svc.outnumberSource(ctx, id) // records may have been copied in between
 }
 
 // StopWrites implements mirror.Streams.

@@ -54,6 +54,7 @@ func New(deps Deps) *Service {
 	cluster.Handle(c, callProgress, svc.handleProgress)
 	cluster.Handle(c, callRole, svc.handleRole)
 	cluster.Handle(c, callRejoin, svc.handleRejoin)
+	cluster.Handle(c, callPrefix, svc.handlePrefix)
 	return svc
 }
 

@@ -37,7 +37,7 @@ func planShards(shards []mirror.Shard, nowMs int64) (planned []metadata.Shard, _
 			createdSec = secondAbove(sh.StartNumber, nowMs/1000)
 		}
 		if createdSec < 0 || createdSec > nowMs/1000+maxAheadSec {
-			return nil, invalid("the sequence numbers of %s are too large for this cluster to continue them", name)
+			return nil, invalid("%s of the source has an invalid creation time, or one that is over a year ahead", name)
 		}
 		planned = append(planned, metadata.Shard{
 			ID: stream.ShardID{Index: sh.Index}, Range: sh.Range, Parent: sh.Parent, Adjacent: sh.Adjacent,
@@ -48,11 +48,16 @@ func planShards(shards []mirror.Shard, nowMs int64) (planned []metadata.Shard, _
 	return planned, nil
 }
 
-// secondAbove returns a creation second whose sequence numbers exceed those of a foreign shard.
+// secondAbove returns a creation second whose sequence numbers exceed the starting number of a foreign shard, if
+// one in the next year does. Such a copy does not need format version 7.
 func secondAbove(start string, nowSec int64) int64 {
-	return nowSec + 1 + int64(sort.Search(maxAheadSec, func(ahead int) bool {
+	ahead := sort.Search(maxAheadSec, func(ahead int) bool {
 		return mirror.CompareNumbers(stream.StartingSequence(nowSec+int64(ahead), 0).String(), start) > 0
-	}))
+	})
+	if ahead == maxAheadSec {
+		ahead = 0
+	}
+	return nowSec + 1 + int64(ahead)
 }
 
 // coversKeys reports whether shards cover each hash key exactly once.
@@ -107,6 +112,9 @@ func (svc *Service) handleReshard(ctx context.Context, c reshardCall) (none clus
 		return none, nil
 	}
 	command, err := svc.planReshard(ctx, s, c)
+	if err == nil {
+		err = svc.checkStarts(ctx, command.Children)
+	}
 	if err != nil {
 		return none, err
 	}

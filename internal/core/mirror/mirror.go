@@ -30,6 +30,8 @@ type Stream struct {
 	// FilteredConsumers has the patterns of the other registered consumers, by name. They are not in
 	// Consumers, because an older target would register them without their filters.
 	FilteredConsumers map[string]string `json:"filteredConsumers,omitempty"`
+	// NumberPrefix is the number prefix of a Runnel that is read over gRPC.
+	NumberPrefix string `json:"numberPrefix,omitempty"`
 
 	Shards []Shard `json:"shards"` // by index
 }

@@ -9,7 +9,9 @@ import (
 
 // Writer writes the members of one response. The zero value is ready for use by one goroutine.
 type Writer struct {
-	digits [64]byte
+	Prefix string // of every sequence number
+
+	digits [129]byte
 	shards [16]shardName // indexed by the shard's low bits
 }
 
@@ -20,7 +22,7 @@ type shardName struct {
 
 // Sequence writes a member that is a sequence number.
 func (w *Writer) Sequence(o shape.Out, member string, s stream.Sequence) {
-	o.Text(member, shape.Value{Bytes: s.AppendTo(w.digits[:0])}.View()) // an encoder does not keep the text
+	o.Text(member, shape.Value{Bytes: s.AppendTo(append(w.digits[:0], w.Prefix...))}.View()) // an encoder does not keep the text
 }
 
 // Shard writes a member that is a shard ID.

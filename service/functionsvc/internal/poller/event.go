@@ -52,10 +52,11 @@ func event(batch []record, members []byte) []byte {
 // encoder writes the records of one shard as Lambda does.
 type encoder struct {
 	source []byte // the members that all records share, and eventID up to its sequence number
+	prefix string // of the stream's own sequence numbers
 }
 
 func newEncoder(m *mapping.Mapping, shard, identityARN string) encoder {
-	return encoder{fmt.Appendf(nil,
+	return encoder{source: fmt.Appendf(nil,
 		`,"eventSource":"aws:kinesis","eventVersion":"1.0","eventName":"aws:kinesis:record","invokeIdentityArn":%s,"awsRegion":%s,"eventSourceARN":%s,"eventID":"%s:`,
 		quote(identityARN), quote(m.Function.Region), quote(m.StreamARN), shard)}
 }
@@ -71,7 +72,7 @@ const fixedBytes = 288
 func (e encoder) record(stamp stream.Stamp, r stream.Record) record {
 	key := quote(r.PartitionKey)
 	b := make([]byte, 0, fixedBytes+len(e.source)+len(key)+base64.StdEncoding.EncodedLen(len(r.Data)))
-	b, sequence := appendStamp(append(b, recordPrefix...), stamp, key)
+	b, sequence := e.appendStamp(append(b, recordPrefix...), stamp, key)
 	b = base64.StdEncoding.AppendEncode(append(b, `,"data":"`...), r.Data)
 	b = e.appendSource(append(b, `"}`...), sequence)
 	return record{stamp.Sequence.Position, stamp.ArrivedMs, append(b, ',')}
@@ -81,15 +82,15 @@ func (e encoder) record(stamp stream.Stamp, r stream.Record) record {
 func (e encoder) metadata(stamp stream.Stamp, r stream.Record) []byte {
 	key := quote(r.PartitionKey)
 	b := make([]byte, 0, fixedBytes+len(e.source)+len(key))
-	return e.appendSource(appendStamp(append(b, '{'), stamp, key))
+	return e.appendSource(e.appendStamp(append(b, '{'), stamp, key))
 }
 
-func appendStamp(b []byte, stamp stream.Stamp, quotedKey []byte) (_, sequence []byte) {
+func (e encoder) appendStamp(b []byte, stamp stream.Stamp, quotedKey []byte) (_, sequence []byte) {
 	start := len(b) + len(sequencePrefix)
 	if b = append(b, sequencePrefix...); stamp.Origin != nil { // as the Kinesis API shows the record
 		b, stamp.ArrivedMs = append(b, stamp.Origin.Number...), stamp.Origin.ArrivedMs
 	} else {
-		b = stamp.Sequence.AppendTo(b)
+		b = stamp.Sequence.AppendTo(append(b, e.prefix...))
 	}
 	sequence = b[start:]
 	b = append(append(b, `","kinesisSchemaVersion":"1.0","partitionKey":`...), quotedKey...)

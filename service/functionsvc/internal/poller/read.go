@@ -116,6 +116,7 @@ func (l *lane) scan(from stream.Position, take func(record) bool) (reach, error)
 		if err = cmp.Or(err, l.polling.Err()); err != nil {
 			return end, err
 		}
+		encoder.prefix = part.Shard.NumberPrefix
 		for stamp, r := range (stream.ReadResult{Shard: part.Shard, Blocks: part.Blocks}).Records() {
 			end.first, end.sinceMs = cmp.Or(end.first, stamp.Sequence.Position), stamp.ArrivedMs
 			if l.selects(encoder, stamp, r) && !take(encoder.record(stamp, r)) {

@@ -29,7 +29,8 @@ func First(source []mirror.Shard) ([]mirror.Shard, error) {
 }
 
 // Next returns the steps that a copy can take once their parents are drained, and all shards of the
-// source that the copy has yet to open. Both arguments are ordered by index.
+// source that the copy has yet to open. Both arguments are ordered by index. copied should include the expired
+// shards whose indexes are still in use.
 func Next(copied, source []mirror.Shard) (steps []Step, pending []mirror.Shard, _ error) {
 	open := byKey(openOnly(copied))
 	if !coverAll(open) {
@@ -51,7 +52,15 @@ func Next(copied, source []mirror.Shard) (steps []Step, pending []mirror.Shard, 
 			return nil, nil, fmt.Errorf("%s is open at the source, but the copy already has its successor", stream.ShardName(sh.Index))
 		}
 	}
-	next := byKey(oldest(pending))
+	next, err := bridge(open, oldest(pending), func(index uint32) bool {
+		_, inCopy := Find(copied, index)
+		_, atSource := Find(source, index)
+		return inCopy || atSource
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	next = byKey(next)
 	for from, to := 0, 0; to < len(next); to++ {
 		if to > from && next[to].Range.Start != next[to-1].Range.End.Next() {
 			from = to

@@ -1,11 +1,13 @@
 package planner
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/definition"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/lineage"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/status"
@@ -22,7 +24,10 @@ const (
 
 // reshard opens the children of the shards that have been copied to their ends.
 func (f *follower) reshard(ctx context.Context) error {
-	steps, pending, err := lineage.Next(f.local.Shards, f.remote.Shards)
+	if err := f.followNumberPrefix(ctx); err != nil {
+		return err
+	}
+	steps, pending, err := lineage.Next(f.withExpired(), f.remote.Shards)
 	if err != nil {
 		return f.broken(err)
 	}
@@ -30,16 +35,14 @@ func (f *follower) reshard(ctx context.Context) error {
 	var parents, children []mirror.Shard
 	for _, step := range steps {
 		if len(children) < maxChildren && !slices.ContainsFunc(step.Parents, f.unfinished) {
+			if err := f.reportSkipped(ctx, step); err != nil {
+				return err
+			}
 			parents, children = append(parents, step.Parents...), append(children, step.Children...)
 		}
 	}
 	if len(children) == 0 {
 		return f.countPending(ctx, pending)
-	}
-	for _, child := range children {
-		if _, ok := lineage.Find(f.local.Shards, uint32(child.Parent)); !ok {
-			return &definition.Stop{Cause: definition.Diverged, Message: "the shards between those of the copy and " + stream.ShardName(child.Index) + " have expired at the source"}
-		}
 	}
 	for i, parent := range parents {
 		if closed, ok := lineage.Find(f.remote.Shards, parent.Index); ok {
@@ -54,6 +57,54 @@ func (f *follower) reshard(ctx context.Context) error {
 	}
 	f.poke.Notify()
 	return errPendingShards
+}
+
+// withExpired returns the shards of the copy, including those that have expired but are not yet removed.
+func (f *follower) withExpired() []mirror.Shard {
+	all := slices.Clone(f.local.Shards)
+	if s, ok := f.env.Broker.Cluster().Metadata().StreamByID(f.local.ID); ok {
+		for _, sh := range s.Shards() {
+			if _, listed := lineage.Find(f.local.Shards, sh.ID.Index); !listed && sh.ClosedMs != 0 {
+				all = append(all, mirror.Shard{Index: sh.ID.Index, Range: sh.Range, Closed: true})
+			}
+		}
+	}
+	sorting.Sort(all, func(a, b mirror.Shard) int { return cmp.Compare(a.Index, b.Index) })
+	return all
+}
+
+// reportSkipped records a gap if a step passes over shards that have expired, which no reader will ever open.
+func (f *follower) reportSkipped(ctx context.Context, step lineage.Step) error {
+	if !step.Skips(f.remote.Shards) {
+		return nil
+	}
+	var indexes []uint32
+	for _, parent := range step.Parents {
+		indexes = append(indexes, parent.Index)
+	}
+	progress, err := f.env.Broker.Mirrors().Progress(ctx, f.local.ID, indexes...)
+	if err != nil {
+		return err
+	}
+	nowMs := f.env.Broker.Cluster().NowMs()
+	gap := mirror.Gap{After: mirror.Place{ArrivedMs: nowMs}}
+	for _, p := range progress {
+		parent, _ := lineage.Find(f.local.Shards, p.Shard)
+		gap.After.ArrivedMs = min(gap.After.ArrivedMs, max(p.Last.ArrivedMs, parent.OpenedMs))
+	}
+	horizonMs := nowMs - int64(f.remote.RetentionHours)*time.Hour.Milliseconds()
+	for _, child := range step.Children {
+		gap.Before.ArrivedMs = max(gap.Before.ArrivedMs, gap.After.ArrivedMs, cmp.Or(child.OpenedMs, horizonMs))
+	}
+	return f.store.AddGap(ctx, f.m, f.name, definition.Shard{ID: stream.ShardID{Stream: f.local.ID, Index: step.Children[0].Index}}, gap)
+}
+
+// followNumberPrefix keeps the numbers of a source that was itself a copy, and has been promoted since.
+func (f *follower) followNumberPrefix(ctx context.Context) error {
+	if mirror.CompareNumbers(f.remote.NumberPrefix, f.local.NumberPrefix) <= 0 {
+		return nil
+	}
+	return definition.StopIfInvalid(f.env.Broker.Mirrors().(mirror.Numbering).RaiseNumberPrefix(ctx, f.local.ID, f.remote.NumberPrefix))
 }
 
 func (f *follower) unfinished(sh mirror.Shard) bool {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/core/caps"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/kv"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -47,8 +48,8 @@ func parseLeaseKey(key string) (of leaseSource, shard uint32, ok bool) {
 }
 
 // sequenceIn returns a checkpoint as a sequence number, if it can be one that the shard has issued.
-func sequenceIn(sh *metadata.Shard, checkpoint string) (stream.Sequence, bool) {
-	seq, err := stream.ParseSequence(checkpoint)
+func sequenceIn(s *metadata.Stream, sh *metadata.Shard, checkpoint string) (stream.Sequence, bool) {
+	seq, err := mirror.ParseOwn(s.Settings().NumberPrefix, checkpoint)
 	return seq, err == nil && seq.Shard == sh.ID.Index && seq.CreatedSec == sh.CreatedSec
 }
 
@@ -56,14 +57,14 @@ func sequenceIn(sh *metadata.Shard, checkpoint string) (stream.Sequence, bool) {
 func (l leases) compare(s *metadata.Stream) (fitting, foreign int) {
 	for index, checkpoint := range l {
 		sh, exists := s.Shard(index)
-		if _, err := stream.ParseSequence(checkpoint); err != nil {
+		if _, err := mirror.ParseOwn(s.Settings().NumberPrefix, checkpoint); err != nil {
 			continue
 		}
 		if !exists {
 			if index >= s.NextShard {
 				foreign++
 			}
-		} else if _, ok := sequenceIn(sh, checkpoint); ok {
+		} else if _, ok := sequenceIn(s, sh, checkpoint); ok {
 			fitting++
 		} else if sh.OriginStart == "" { // a mirror keeps the numbers of its source
 			foreign++
@@ -82,15 +83,14 @@ func (l leases) positions(s *metadata.Stream) map[uint32]stream.Position {
 		}
 		at, listed := next[uint32(parent)]
 		if !listed { // it has expired, but its lease may remain
-			_, err := stream.ParseSequence(l[uint32(parent)])
-			return err == nil || l[uint32(parent)] == "TRIM_HORIZON"
+			return mirror.ValidNumber(l[uint32(parent)]) || l[uint32(parent)] == "TRIM_HORIZON"
 		}
 		return at != stream.MaxPosition
 	}
 	for _, sh := range s.Shards() { // parents come first
 		checkpoint, leased := l[sh.ID.Index]
 		at := stream.MaxPosition
-		if seq, ok := sequenceIn(sh, checkpoint); ok {
+		if seq, ok := sequenceIn(s, sh, checkpoint); ok {
 			at = min(seq.Position, stream.MaxPosition-1) + 1
 		} else if checkpoint == "TRIM_HORIZON" || !leased && (unfinished(sh.Parent) || unfinished(sh.Adjacent)) {
 			at = 0 // the KCL creates a child's lease late, and deletes that of a finished shard
@@ -105,6 +105,8 @@ type Streams struct {
 	Metadata *metadata.Machine
 	// HasRecord reports whether a shard has an unexpired record with the position and arrival time of a number.
 	HasRecord func(context.Context, stream.ShardID, stream.Sequence) (bool, error)
+	// Locate returns the position at which a reader of a shard begins.
+	Locate func(ctx context.Context, name string, shard uint32, from stream.From) (stream.Position, error)
 }
 
 // LeaseReaders returns the checkpoints of the applications whose streams are known. Those that cause the
@@ -148,13 +150,14 @@ func (s *Store) listLeases(ctx context.Context, streams Streams, list *leaseList
 		unlisted := s.eachLeaseTable(ctx, realm, failed, func(t *Table, of leaseSource, l leases) (err error) {
 			var source *metadata.Stream
 			if of != (leaseSource{}) {
-				source = s.namedSource(streams, realm, of, l)
+				source = s.namedSource(ctx, streams, realm, of, l)
 			} else if source, err = s.findSource(ctx, streams, realm, l, before[t.ID.String()]); source != nil {
 				found[t.ID.String()] = source.ID
 			} else if id := before[t.ID.String()]; id != 0 {
 				found[t.ID.String()] = id
 			}
 			if source != nil {
+				l = l.withOwnNumbers(ctx, streams, source)
 				add(t, caps.Reader{Stream: source.ID, Next: l.positions(source)})
 				if r, ok := l.withoutPosition(source); ok {
 					if r.SinceMs = t.CreatedMs; of != (leaseSource{}) { // the stream may have joined an old table just now
@@ -254,12 +257,12 @@ func (s *Session) readLeases(ctx context.Context, t *Table) (map[leaseSource]lea
 }
 
 // namedSource returns the stream that leases name, or nil if they belong to an earlier one with that name.
-func (s *Store) namedSource(streams Streams, realm stream.Realm, of leaseSource, l leases) *metadata.Stream {
+func (s *Store) namedSource(ctx context.Context, streams Streams, realm stream.Realm, of leaseSource, l leases) *metadata.Stream {
 	source, ok := streams.Metadata.Stream(s.cfg.Home.Full(stream.Realm{Account: of.account, Region: realm.Region}, of.name))
 	if !ok {
 		return nil
 	}
-	if fitting, foreign := l.compare(source); foreign > 0 || fitting == 0 && of.createdSec != strconv.FormatInt(source.CreatedMs/1000, 10) {
+	if fitting, foreign := l.compare(source); foreign > 0 || fitting == 0 && of.createdSec != strconv.FormatInt(source.CreatedMs/1000, 10) && !l.namesCopiedRecord(ctx, streams, source) {
 		return nil
 	}
 	return source
@@ -276,12 +279,19 @@ func (s *Store) findSource(ctx context.Context, streams Streams, realm stream.Re
 			return source, nil
 		}
 	}
-	var candidates []*metadata.Stream
+	var candidates, copies []*metadata.Stream
 	for c := range streams.Metadata.All {
 		if of, _ := s.cfg.Home.Split(c.Name); of.Region == realm.Region && !stream.Hidden(c.Name) {
 			if fitting, foreign := l.compare(c); fitting > 0 && foreign == 0 {
 				candidates = append(candidates, c)
+			} else if foreign == 0 && c.Settings().Mirror.Copied() {
+				copies = append(copies, c)
 			}
+		}
+	}
+	if len(candidates) == 0 {
+		if copies = slices.DeleteFunc(copies, func(c *metadata.Stream) bool { return !l.namesCopiedRecord(ctx, streams, c) }); len(copies) == 1 {
+			return copies[0], nil
 		}
 	}
 	var source *metadata.Stream
@@ -304,7 +314,7 @@ func (s *Store) findSource(ctx context.Context, streams Streams, realm stream.Re
 // latest returns the newest checkpoint that can be from a stream.
 func (l leases) latest(s *metadata.Stream) (latest stream.Sequence) {
 	for _, sh := range s.Shards() {
-		if seq, ok := sequenceIn(sh, l[sh.ID.Index]); ok && seq.ArrivedSec >= latest.ArrivedSec {
+		if seq, ok := sequenceIn(s, sh, l[sh.ID.Index]); ok && seq.ArrivedSec >= latest.ArrivedSec {
 			latest = seq
 		}
 	}

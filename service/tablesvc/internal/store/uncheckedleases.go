@@ -21,12 +21,12 @@ import (
 const lastLeasesLifetime = 30 * time.Minute
 
 // withoutPosition returns a reader of the shards whose leases name no position, as with LATEST, AT_TIMESTAMP
-// and the sequence numbers of a mirror's source. It returns false if there are none.
+// and numbers that a mirror has not reached. It returns false if there are none.
 func (l leases) withoutPosition(s *metadata.Stream) (r caps.Reader, found bool) {
 	r = caps.Reader{Stream: s.ID, Next: map[uint32]stream.Position{}}
 	for _, sh := range s.Shards() {
 		checkpoint := l[sh.ID.Index]
-		if _, ok := sequenceIn(sh, checkpoint); ok || checkpoint == "" || checkpoint == "TRIM_HORIZON" || checkpoint == "SHARD_END" {
+		if _, ok := sequenceIn(s, sh, checkpoint); ok || checkpoint == "" || checkpoint == "TRIM_HORIZON" || checkpoint == "SHARD_END" {
 			r.Next[sh.ID.Index] = stream.MaxPosition
 		} else {
 			r.Unknown = "it has leases without a checkpoint from this stream, such as at LATEST"
