@@ -9,12 +9,10 @@ package lineage
 //	then:  |   4   |   5   |      and then 6
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
-	"github.com/runnel-io/runnel/internal/lib/sorting"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -27,25 +25,44 @@ func bridge(open, next []mirror.Shard, taken func(index uint32) bool) (bridged [
 			bridged = append(bridged, childOf(parents, child))
 			continue
 		}
-		// The source needed a merge for each of these too. Later rounds get the higher ones.
+		// The source needed a merge for each stand-in too, so there are enough indexes.
 		var free []uint32
 		for index := child.Index; index > 0 && len(free) < len(parents)-2; index-- {
 			if !taken(index-1) && !reserved[index-1] {
 				free, reserved[index-1] = append(free, index-1), true
 			}
 		}
-		newest := func(pair []mirror.Shard) uint32 { return max(pair[0].Index, pair[1].Index) }
-		for _, pair := range sorting.Sorted(slices.Chunk(parents[:len(parents)&^1], 2), func(a, b []mirror.Shard) int { return cmp.Compare(newest(a), newest(b)) }) {
-			for len(free) > 0 && free[len(free)-1] < newest(pair) {
-				free = free[:len(free)-1]
-			}
-			if len(free) == 0 {
-				return nil, fmt.Errorf("the shards between those of the copy and %s have expired at the source, and left too few IDs to replace them", stream.ShardName(child.Index))
-			}
-			bridged, free = append(bridged, standIn(free[len(free)-1], pair, child)), free[:len(free)-1]
+		standIns, ok := firstMerges(parents, child, free)
+		if !ok {
+			return nil, fmt.Errorf("the shards between those of the copy and %s have expired at the source, and left too few IDs to replace them", stream.ShardName(child.Index))
 		}
+		bridged = append(bridged, standIns...)
 	}
 	return bridged, nil
+}
+
+// firstMerges plans the merges that leave a child two parents, and returns those that need no other before them.
+// It always gives the lowest index to the oldest pair, so the plan stays the same whichever are made first.
+func firstMerges(parents []mirror.Shard, child mirror.Shard, descending []uint32) (first []mirror.Shard, ok bool) {
+	row, planned := slices.Clone(parents), map[uint32]bool{}
+	newest := func(pair int) uint32 { return max(row[pair].Index, row[pair+1].Index) }
+	for _, index := range slices.Backward(descending) {
+		at := 0
+		for i := range len(row) - 1 {
+			if newest(i) < newest(at) {
+				at = i
+			}
+		}
+		if newest(at) > index {
+			return nil, false
+		}
+		merged := standIn(index, row[at:at+2], child)
+		if !planned[row[at].Index] && !planned[row[at+1].Index] {
+			first = append(first, merged)
+		}
+		row, planned[index] = slices.Replace(row, at, at+2, merged), true
+	}
+	return first, len(row) == 2
 }
 
 // childOf returns a shard with one or two parents. It keeps their order if the shard has them already.

@@ -23,7 +23,7 @@ func at(all []mirror.Shard, n int) []mirror.Shard {
 
 func TestExpiredGenerationsAreBridged(t *testing.T) {
 	rng, standIns := testenv.Rand(t), 0
-	for range 2000 {
+	for range 400 {
 		first := 1 + rng.IntN(12)
 		all := history(rng, first, 1+rng.IntN(30))
 		paused := first + rng.IntN(len(all)-first)

@@ -1,0 +1,171 @@
+package nodetest
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/aws/awsjson"
+	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/node"
+	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// shown has the members of the Kinesis API's responses that these tests look at.
+type shown struct {
+	SequenceNumber, ShardIterator string
+	Records                       []struct{ SequenceNumber string }
+	Shards                        []struct {
+		SequenceNumberRange struct{ StartingSequenceNumber, EndingSequenceNumber string }
+	}
+}
+
+func (s *site) kinesis(operation string, in map[string]any) (out shown) {
+	s.t.Helper()
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return s.user.Dial(ctx, addr) }}
+	c := awsjson.Client{
+		API: awsjson.Kinesis, Endpoint: s.httpURL(), Region: "us-east-1", HTTP: &http.Client{Transport: transport},
+		Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),
+	}
+	s.check(c.Do(s.ctx, operation, in, &out))
+	return out
+}
+
+// shownAfter returns the numbers that the Kinesis API shows after one in a shard of "s".
+func (s *site) shownAfter(shard uint32, number string) (numbers []string) {
+	s.t.Helper()
+	token := s.kinesis("GetShardIterator", map[string]any{
+		"StreamName": "s", "ShardId": stream.ShardName(shard), "ShardIteratorType": "AFTER_SEQUENCE_NUMBER", "StartingSequenceNumber": number,
+	}).ShardIterator
+	for _, r := range s.kinesis("GetRecords", map[string]any{"ShardIterator": token}).Records {
+		numbers = append(numbers, r.SequenceNumber)
+	}
+	return numbers
+}
+
+// copyNumbers creates a copy "s" of one shard, whose records have foreign numbers.
+func (s *site) copyNumbers(numbers ...string) (stream.StreamID, error) {
+	id, err := s.broker().Mirrors().Create(s.ctx, mirror.Create{Mirror: "first", Stream: mirror.Stream{
+		Name: "s", Identity: "source", CreatedMs: s.now().UnixMilli(), RetentionHours: 24,
+		Shards: []mirror.Shard{{Range: stream.EvenRanges(1)[0], Parent: -1, Adjacent: -1, StartNumber: "1"}},
+	}})
+	s.check(err)
+	a := mirror.Append{Shard: stream.ShardID{Stream: id}}
+	for _, number := range numbers {
+		a.Records = append(a.Records, mirror.Record{Record: stream.Record{PartitionKey: "k", Data: []byte(number)}, Number: number, ArrivedMs: s.now().UnixMilli()})
+	}
+	return id, errOf(s.broker().Mirrors().Append(s.ctx, a))
+}
+
+func TestNumbersRiseThroughAPromotion(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b, longest := w.site(3), w.site(1), strings.Repeat("7", 129)
+		id, err := a.copyNumbers("5", longest)
+		w.check(err)
+		b.mirror("m", a, "s")
+		w.awaitEqual(a, b, "s")
+		for r, err := range a.client.ReadShard(w.ctx, "s", stream.ShardName(0), client.AtText(longest)) {
+			if w.check(err); string(r.Data) != longest {
+				t.Errorf("gRPC begins with %s", r.Data)
+			}
+		}
+
+		w.check(a.broker().Mirrors().Promote(w.ctx, id))
+		put := func(after string) string {
+			return a.kinesis("PutRecord", map[string]any{"StreamName": "s", "PartitionKey": "k", "ExplicitHashKey": "0", "Data": "eA==", "SequenceNumberForOrdering": after}).SequenceNumber
+		}
+		first := put(longest)
+		second := a.kinesis("PutRecords", map[string]any{"StreamName": "s", "Records": []map[string]string{{"PartitionKey": "k", "Data": "eA=="}}}).Records[0].SequenceNumber
+		a.rescale("s", 2)
+		third := put(second)
+		w.awaitEqual(a, b, "s")
+		for _, s := range []*site{a, b} {
+			shards := s.kinesis("ListShards", map[string]any{"StreamName": "s"}).Shards
+			start := shards[1].SequenceNumberRange.StartingSequenceNumber
+			order := []string{longest, first, second, shards[0].SequenceNumberRange.EndingSequenceNumber, start, third}
+			if !slices.IsSortedFunc(order, mirror.CompareNumbers) || !mirror.ValidNumber(third) {
+				t.Errorf("the numbers are %v", order)
+			}
+			if got := slices.Concat(s.shownAfter(0, longest), s.shownAfter(0, first), s.shownAfter(1, start)); !slices.Equal(got, []string{first, second, second, third}) {
+				t.Errorf("put %s, %s and %s, but read %v", first, second, third, got)
+			}
+		}
+
+		conn, err := grpc.NewClient("passthrough:///"+a.addrs(grpcPort)[0], grpc.WithContextDialer(w.user.Dial), grpc.WithTransportCredentials(insecure.NewCredentials()))
+		w.check(err)
+		defer conn.Close()
+		for number, behind := range map[string]uint64{longest: 2, first: 1} {
+			resp, err := runnelv1.NewTrafficServiceClient(conn).GetLag(w.ctx, &runnelv1.GetLagRequest{
+				Stream: "s", Verify: true, Checkpoints: []*runnelv1.LagCheckpoint{{Shard: stream.ShardName(0), SequenceNumber: number}},
+			})
+			if w.check(err); resp.Lags[0].Records != behind || !resp.Lags[0].RecordExists {
+				t.Errorf("the lag after %s is %v", number, resp)
+			}
+			call, err := runnelv1.NewBrowseServiceClient(conn).BrowseRecords(w.ctx, &runnelv1.BrowseRecordsRequest{
+				Stream: "s", Shard: stream.ShardName(0), Start: &runnelv1.BrowseRecordsRequest_Sequence{Sequence: number},
+			})
+			w.check(err)
+			if page, err := call.Recv(); err != nil || len(page.Records) != int(behind)+1 {
+				t.Errorf("a search for %s finds %v, %v", number, page, err)
+			}
+		}
+	})
+}
+
+func TestLargeNumbersNeedFormatVersion7(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		s := w.site(3, func(cfg *node.Config) { cfg.Broker.Supports = 6 })
+		id, err := s.copyNumbers(strings.Repeat("7", 57))
+		w.wantError(err, stream.CodeInvalidArgument, "format version 7")
+		old := stream.Sequence{CreatedSec: 1000, Position: 9}.String()
+		w.check(errOf(s.copyNumbers(old)))
+		w.check(s.broker().Mirrors().Promote(w.ctx, id))
+		put := s.kinesis("PutRecord", map[string]any{"StreamName": "s", "PartitionKey": "k", "Data": "eA=="}).SequenceNumber
+		if got := s.shownAfter(0, old); len(put) != len(old) || put <= old || !slices.Equal(got, []string{put}) {
+			t.Errorf("put %s after %s, and read %v", put, old, got)
+		}
+	})
+}
+
+func TestMirrorContinuesAfterExpiredGenerations(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		a.createStream("s", 8)
+		a.put("s", 20)
+		b.mirror("m", a, "s")
+		b.awaitStatus("m", "it has caught up", caughtUp)
+		b.pause("m")
+		for _, shards := range []int{4, 2, 1} {
+			a.rescale("s", shards)
+			a.put("s", 5)
+		}
+		w.skip(25 * time.Hour)
+		time.Sleep(5 * time.Second)
+		a.put("s", 3)
+		b.resume("m")
+		copied, err := b.broker().Mirrors().Describe(w.ctx, "s")
+		w.check(err)
+		w.await("the copy has the last shard", func() error {
+			return errOf(b.broker().Mirrors().Progress(w.ctx, copied.ID, 14))
+		})
+		if m := b.awaitStatus("m", "it has caught up", caughtUp); m.GetUnacknowledgedGaps() == 0 {
+			t.Errorf("no gap in %v", m)
+		}
+		b.promote("m", false)
+		want, errA := a.dump("s")
+		got, errB := b.dump("s")
+		if len(want) != 4 || len(got) < 4 || !slices.Equal(got[len(got)-3:], want[1:]) {
+			t.Errorf("the source has %q, %v, and the copy %q, %v", want, errA, got, errB)
+		}
+	})
+}
