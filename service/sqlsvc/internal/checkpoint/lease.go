@@ -141,7 +141,9 @@ func (c *Change) Merge(later Change) {
 
 // Commit applies a change, retrying temporary errors until ctx ends. Chunks that do not fit into
 // the transaction are written ahead of it, where no reader looks until the head includes them.
-func (l *Lease) Commit(ctx context.Context, c Change) error { return l.change(ctx, c, len(c.Setup) > 0) }
+func (l *Lease) Commit(ctx context.Context, c Change) error {
+	return l.change(ctx, c, len(c.Setup) > 0)
+}
 
 func (l *Lease) change(ctx context.Context, c Change, replaceSetup bool) error {
 	next := l.head
