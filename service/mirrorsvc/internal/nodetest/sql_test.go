@@ -321,7 +321,6 @@ func TestPromotionNamesSQLObstaclesBeforeItStopsAnything(t *testing.T) {
 		b.mirror("m", a.site, "orders", "echo")
 		blocks := func(text string, remove ...string) {
 			t.Helper()
-			time.Sleep(5 * time.Second)
 			w.check(b.beginPromotion("m", false))
 			b.awaitPromotionObstacle("m", text)
 			a.put("echo", 1)
@@ -333,6 +332,9 @@ func TestPromotionNamesSQLObstaclesBeforeItStopsAnything(t *testing.T) {
 			}
 		}
 		a.addApplication("away", passThrough, sqlStream("orders"), sqlStream("left"))
+		a.stopApplication("away")
+		time.Sleep(10 * time.Second) // the standby is stopped too when the promotion begins
+		a.startApplication("away", runnelv1.SqlPosition_KIND_LAST_STOPPED_POINT)
 		blocks("SQL application away writes to stream left, which would not be writable")
 		b.createStream("left", 1)
 
@@ -340,6 +342,8 @@ func TestPromotionNamesSQLObstaclesBeforeItStopsAnything(t *testing.T) {
 		blocks("SQL application loop reads stream echo, which is fed by a cycle", "loop")
 
 		a.addApplication("stuck", passThrough, sqlStream("orders"), sqlStream("missing"))
+		a.awaitApplication("stuck", "output 1.1: arn")
+		time.Sleep(5 * time.Second)
 		blocks("undelivered output for stream missing", "stuck")
 
 		a.addDelivery("lake")

@@ -61,6 +61,7 @@ func (k *Kind) Import(ctx context.Context, c *mirrored.Copy, r mirrored.Resource
 			return nil, err
 		}
 	}
+	k.noteWrites(old.ID, a)
 	var received *pendingState
 	if len(r.State) > 0 {
 		received = &pendingState{resource: r, copy: c.ID, received: time.Now()}

@@ -41,6 +41,9 @@ type Kind struct {
 	mu      sync.Mutex
 	known   map[string]*known        // by application ID
 	pending map[string]*pendingState // by the ID of a standby
+	// writes has, likewise, the output streams of the running original as of the last import. The stored
+	// definition can be older, because it waits for its checkpoint.
+	writes map[string][]string
 }
 
 // known is what this node remembers of one version of an application, because mirrors ask every second.
@@ -51,9 +54,15 @@ type known struct {
 	export  lastExport    // guarded by Kind.mu
 }
 
+var _ interface {
+	mirrored.Activator
+	mirrored.Adopter
+	mirrored.Writer
+} = (*Kind)(nil)
+
 // New returns the Kind of a node's applications.
 func New(env *service.Env, m *control.Manager, r *runner.Runner) *Kind {
-	return &Kind{env: env, manager: m, runner: r, pending: map[string]*pendingState{}}
+	return &Kind{env: env, manager: m, runner: r, pending: map[string]*pendingState{}, writes: map[string][]string{}}
 }
 
 // all returns the applications that are not being deleted.
@@ -86,9 +95,10 @@ func (k *Kind) all(ctx context.Context) (all []*known, _ error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.known = now
-	for id := range k.pending {
+	for id := range k.writes {
 		if now[id] == nil || now[id].Mirror.Copy == 0 {
 			delete(k.pending, id)
+			delete(k.writes, id)
 		}
 	}
 	return all, nil
@@ -124,15 +134,27 @@ func (k *Kind) List(ctx context.Context, s mirrored.Stream) (found []mirrored.Re
 // Writes implements mirrored.Writer.
 func (k *Kind) Writes(ctx context.Context) (writes []mirrored.Write, _ error) {
 	all, err := k.all(ctx)
+	k.mu.Lock()
+	defer k.mu.Unlock()
 	for _, a := range all {
-		if a.Mirror.Copy == 0 || !a.Status.Active() && a.StopReason != app.NoCheckpointReason {
-			continue
+		outputs, imported := k.writes[a.ID]
+		if !imported && a.Mirror.Copy != 0 && (a.Status.Active() || a.StopReason == app.NoCheckpointReason) {
+			outputs = a.outputs
 		}
-		for _, to := range a.outputs {
+		for _, to := range outputs {
 			writes = append(writes, mirrored.Write{Name: a.Name, From: a.Mirror.Copy, To: to})
 		}
 	}
 	return writes, err
+}
+
+// noteWrites remembers the outputs of a standby's original, whose definition and status a has.
+func (k *Kind) noteWrites(id string, a *app.Application) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.writes[id] = nil; a.Status.Active() {
+		k.writes[id] = k.describe(a).outputs
+	}
 }
 
 func (k *Kind) key(r mirrored.Resource) app.Key {
@@ -190,7 +212,7 @@ func (k *Kind) accepts(name string) bool {
 	return ok && s.Settings().Mirror.State == mirror.Writable
 }
 
-// Adopt makes an application on a stopped stream a standby. It keeps its checkpoint until an import.
+// Adopt implements mirrored.Adopter. The application keeps its checkpoint until an import.
 func (k *Kind) Adopt(ctx context.Context, s mirrored.Stream, r mirrored.Resource) error {
 	if err := k.env.Broker.Cluster().RequireVersion(ctx, metadata.VersionStrictAuth, feature); err != nil {
 		return err
