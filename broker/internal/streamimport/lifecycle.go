@@ -71,7 +71,7 @@ func (svc *Service) handleBegin(ctx context.Context, definition []byte) (stream.
 	case s.Settings().RestoredFrom == c.Settings.RestoredFrom:
 		c.Stream = s.ID
 	case s.Restoring():
-		err = stream.Errorf(stream.CodeInUse, "stream %s is an unfinished restore of another backup or stream; finish that restore, or delete the stream", s.Name)
+		err = stream.Errorf(stream.CodeInUse, "stream %s is an unfinished restore of another backup or stream, or with another --since or --keyring; finish that restore, or delete the stream", s.Name)
 	default:
 		err = svc.deps.Groups.Account().Exists(c.Name)
 	}

@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/backup/location"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
@@ -16,6 +18,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/streamrestore"
 	"github.com/runnel-io/runnel/internal/config"
+	"github.com/runnel-io/runnel/keyring"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -25,7 +28,11 @@ type streamRestore struct {
 	backupID string
 	as       string
 	rate     int
+	since    string
+	sinceMs  int64 // 0 without since
+	keyring  string
 	dryRun   bool
+	yes      bool
 }
 
 // RestoreStream returns "runnel stream restore".
@@ -43,7 +50,10 @@ requires an operator. If the name is taken, choose another with --as.
 
 The stream gets its records, shards, settings, tags, registered consumers and consumer groups as they were at the
 time of the backup. The records get new sequence numbers and arrival times, so their retention starts again and old
-sequence numbers are rejected.
+sequence numbers are rejected. Records that have expired since the backup return too, unless --since leaves them out.
+
+The command warns if older backups have an earlier stream of that name, or if SQL applications or delivery streams
+would process the records again. On a terminal it then asks for confirmation.
 
 The stream is CREATING until it is complete. To continue an interrupted restore, repeat the command. To abandon it,
 delete the stream.`,
@@ -59,10 +69,21 @@ delete the stream.`,
 	}
 	r.cmd.Flags().StringVar(&r.as, "as", "", "`NAME` of the new stream; a plain name is in the original's account and region")
 	r.cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "read the backup and show what would be restored, without changing the cluster")
+	r.cmd.Flags().StringVar(&r.since, "since", "", "restore only records that arrived from `TIME` on: a date or time (ISO 8601, UTC unless it has a zone), or a duration ago (10m, 2d)")
+	r.cmd.Flags().StringVar(&r.keyring, "keyring", "", "the nodes' key ring `FILE`, to read the arrival times in a mirror's encrypted copy")
+	r.cmd.Flags().BoolVar(&r.yes, "yes", false, "do not ask for confirmation after a warning")
 	return r.Bind(r.cmd, r.run)
 }
 
 func (r *streamRestore) run(ctx context.Context, c *client.Client, args []string) error {
+	now := time.Now()
+	if r.since != "" {
+		at, ok := remote.ParseTime(r.since, now)
+		if !ok || at.After(now) {
+			return cli.Usage("--since: invalid time %q; use a past time like 2026-11-26T08:00:00Z, or a duration like 10m", r.since)
+		}
+		r.sinceMs = at.UnixMilli()
+	}
 	name, err := r.newName(ctx, c, args[0])
 	if err != nil {
 		return err
@@ -72,12 +93,18 @@ func (r *streamRestore) run(ctx context.Context, c *client.Client, args []string
 		return err
 	}
 	bar := progress.NewBar(r.Err, -1, "reading the backup", true)
-	defer bar.Finish()
-	src, err := streamrestore.Find(ctx, from, r.backupID, args[0])
+	src, err := r.find(ctx, from, args[0])
 	if err != nil {
-		return local.BackupFailure(err)
+		bar.Finish()
+		return err
 	}
-	o := streamrestore.Options{Name: name, Progress: bar.Set}
+	warnings := r.warnings(ctx, c, name, src)
+	bar.Finish()
+	if err := r.confirm(ctx, name, warnings); err != nil {
+		return err
+	}
+	bar = progress.NewBar(r.Err, -1, "reading the backup", true)
+	o := streamrestore.Options{Name: name, Progress: bar.Set, ExpiredMs: now.Add(-time.Duration(src.Stream.RetentionHours) * time.Hour).UnixMilli()}
 	if r.rate > 0 {
 		o.Pace = pace(int64(r.rate) << 20)
 	}
@@ -93,7 +120,24 @@ func (r *streamRestore) run(ctx context.Context, c *client.Client, args []string
 		return r.explain(cmp.Or(context.Cause(ctx), err), name, src, res.Begun)
 	}
 	view := restoredViewOf(name, src, res, r.dryRun)
+	view.Warnings = warnings
 	return r.Result(view, "%s", view)
+}
+
+// find returns the records that the flags select.
+func (r *streamRestore) find(ctx context.Context, from backup.Place, name string) (*streamrestore.Source, error) {
+	src, err := streamrestore.Find(ctx, from, r.backupID, name)
+	if err != nil {
+		return nil, local.BackupFailure(err)
+	}
+	if src.Since(r.sinceMs); r.keyring == "" {
+		return src, nil
+	}
+	ring, err := keyring.Read(r.keyring)
+	if err != nil {
+		return nil, err
+	}
+	return src, src.Unlock(ctx, ring)
 }
 
 // newName returns the full name of the stream to create.
@@ -119,8 +163,12 @@ func (r *streamRestore) explain(err error, name string, src *streamrestore.Sourc
 		if stream.CodeOf(err) == stream.CodeDiskFull {
 			hint = "" // it says that writes resume automatically
 		}
-		hint += fmt.Sprintf("\nStream %s stays CREATING until it is complete. To continue, repeat the command with --backup %s.\n"+
-			"To abandon it, run \"runnel stream delete %[1]s\".", name, src.Manifest.ID)
+		flags := "--backup " + src.Manifest.ID
+		if r.sinceMs != 0 { // a duration would mean another time by then
+			flags += " --since " + cli.Moment(time.UnixMilli(r.sinceMs))
+		}
+		hint += fmt.Sprintf("\nStream %s stays CREATING until it is complete. To continue, repeat the command with %s.\n"+
+			"To abandon it, run \"runnel stream delete %[1]s\".", name, flags)
 	case strings.Contains(err.Error(), "unknown service"):
 		hint = `This node cannot restore a stream. Upgrade every node, then run "runnel cluster finalize".`
 	}

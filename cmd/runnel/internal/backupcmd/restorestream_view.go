@@ -22,19 +22,21 @@ type restoredView struct {
 	LastArrival     string   `json:"lastArrival,omitempty"`
 	Records         uint64   `json:"records"`
 	Resumed         uint64   `json:"resumed,omitempty"`
+	Revived         uint64   `json:"revived,omitempty"` // records that had expired since the backup
 	Bytes           int64    `json:"bytes"`
 	OpenShards      int      `json:"openShards"`
 	ClosedShards    int      `json:"closedShards"`
 	Consumers       int      `json:"consumers"`
 	Groups          []string `json:"groups,omitempty"`
 	Differences     []string `json:"differences"`
+	Warnings        []string `json:"warnings,omitempty"`
 }
 
 func restoredViewOf(name string, src *streamrestore.Source, res streamrestore.Result, dryRun bool) restoredView {
 	v := restoredView{
 		Stream: name, DryRun: dryRun, AlreadyRestored: res.Repeated, Backup: src.Manifest.ID, Cluster: src.Manifest.Cluster,
 		Original: src.Stream.Name, OriginalCreated: cli.Moment(time.UnixMilli(src.Stream.CreatedMs)),
-		Records: res.Records, Resumed: res.Resumed, Bytes: res.Bytes, OpenShards: res.OpenShards, ClosedShards: res.ClosedShards,
+		Records: res.Records, Resumed: res.Resumed, Revived: res.Revived, Bytes: res.Bytes, OpenShards: res.OpenShards, ClosedShards: res.ClosedShards,
 		Consumers: res.Consumers, Groups: res.Groups, Differences: differences(src, res),
 	}
 	if res.Records > 0 {
@@ -53,8 +55,10 @@ func differences(src *streamrestore.Source, res streamrestore.Result) (all []str
 	queues := int(src.Stream.Settings().Queues)
 	add(true, "Sequence numbers are new, and old ones are rejected. Reset checkpoints that are kept elsewhere, such as the KCL's.")
 	add(true, "Arrival times are those of the restore, so the retention of %s starts again.", cli.Hours(int(src.Stream.RetentionHours)))
+	add(res.Revived > 0, "Expired since the backup, and readable again: %s. --since %dh leaves such records out.", cli.Plural(res.Revived, "record"), src.Stream.RetentionHours)
 	add(len(res.Groups) > 0, "Consumer groups continue from their checkpoints in the backup, and repeat what they processed after it.")
-	add(true, "Not restored: producers' deduplication state, and the positions of SQL applications.")
+	add(true, "SQL applications, and delivery streams without a checkpoint in the backup, process all restored records as new.")
+	add(true, "Not restored: producers' deduplication state.")
 	add(queues > 0, "Not restored: %s.", cli.Plural(queues, "queue"))
 	add(res.OmittedPolicies > 0, "Not restored: resource policies (%d), because they name the original stream.", res.OmittedPolicies)
 	add(res.OmittedWarm, "Not restored: the warm throughput, because the cluster has no billing commitment.")

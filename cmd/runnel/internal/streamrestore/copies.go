@@ -25,17 +25,24 @@ func (c copies) stored(spanLast stream.Position) stream.Position {
 	return spanLast
 }
 
-// unexpired returns the records of a copied block that had not expired, and their tally. It returns all of an
-// encrypted block, whose stamps only the cluster can read.
-func (c copies) unexpired(b stream.Block) (_ stream.Block, t tally, err error) {
-	switch {
-	case c.last.ArrivedMs < c.horizonMs:
-		return b, tally{}, nil
-	case b.Sealed():
-		return b, tallyOf(b), nil
+// retained reports whether any copied record had not expired.
+func (c copies) retained() bool { return c.storedLast != 0 && c.last.ArrivedMs >= c.horizonMs }
+
+// unexpired returns the records of a copied block that had not expired, and their tally. Without its key it
+// returns all of an encrypted block, because the stamps are encrypted with the records.
+func (s *sender) unexpired(c *cursor, b stream.Block) (_ stream.Block, t tally, err error) {
+	plain, key := b, s.src.keys[b.KeyNumber()]
+	switch t.sealed = b.Sealed(); {
+	case !c.copies.retained():
+		return b, t, nil
+	case t.sealed && key == nil:
+		return b, s.tallyOf(b), nil
+	case t.sealed:
+		if plain, err = key.Open(b, c.ID); err != nil {
+			return b, t, err
+		}
 	}
-	plain, err := b.Expand(frames.Expand)
-	if err != nil {
+	if plain, err = plain.Expand(frames.Expand); err != nil {
 		return b, t, err
 	}
 	var kept []stream.Record
@@ -44,15 +51,25 @@ func (c copies) unexpired(b stream.Block) (_ stream.Block, t tally, err error) {
 		if err != nil {
 			return b, t, err
 		}
-		if r.ArrivedMs < c.horizonMs {
+		if r.ArrivedMs < c.copies.horizonMs {
 			continue
 		}
 		if len(kept) == 0 {
 			t.firstMs = r.ArrivedMs
 		}
+		if r.ArrivedMs < s.options.ExpiredMs {
+			t.revived++
+		}
 		kept, t.lastMs, t.bytes = append(kept, record), r.ArrivedMs, t.bytes+int64(r.Size())
 	}
-	if t.records = uint64(len(kept)); len(kept) > 0 && len(kept) < int(b.Header().Count) {
+	switch t.records = uint64(len(kept)); {
+	case len(kept) == 0 || len(kept) == int(b.Header().Count):
+	case t.sealed: // the records must not cross the network unencrypted
+		var seal *stream.Seal
+		if seal, err = key.Seal(); err == nil {
+			b, err = stream.ParseStoredBlock(stream.AppendSealedBlock(nil, plain.Header(), kept, c.ID, seal))
+		}
+	default:
 		_, b, err = plain.AppendDerived(nil, plain.Header(), kept)
 	}
 	return b, t, err
@@ -62,7 +79,7 @@ func (c copies) unexpired(b stream.Block) (_ stream.Block, t tally, err error) {
 // cluster picks those that belong to it. The cursor sends them once more after the last copy, which places
 // those whose records were lost and has no effect on the others.
 func (s *sender) addCopied(ctx context.Context, c *cursor, b stream.Block) error {
-	b, t, err := c.copies.unexpired(b)
+	b, t, err := s.unexpired(c, b)
 	switch {
 	case err != nil:
 		return damaged("a block of %s: %w", c.ID.Name(), err)

@@ -162,7 +162,7 @@ func TestOnlyListedBlocksAreCopied(t *testing.T) {
 			sent = req
 			return nil
 		}
-		err = src.walk(t.Context(), src.cursors([]string{"g"}), &sender{settings: &metadata.Settings{}, write: write, result: &res})
+		err = src.walk(t.Context(), src.cursors([]string{"g"}), &sender{src: src, settings: &metadata.Settings{}, write: write, result: &res})
 		return res, sent, err
 	}
 	if _, _, err := walk(1); !errors.Is(err, backup.ErrDamaged) {

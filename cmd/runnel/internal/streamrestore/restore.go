@@ -22,6 +22,8 @@ type Options struct {
 	Name     string                                     // the full name of the new stream
 	Pace     func(ctx context.Context, bytes int) error // is called before each write
 	Progress func(bytes int64)                          // of the records read so far
+	// ExpiredMs is the time before which a record counts in Result.Revived.
+	ExpiredMs int64
 }
 
 // Result describes a restored stream.
@@ -38,6 +40,7 @@ type Result struct {
 	Resumed                             uint64 // the records that an earlier attempt had stored
 	FirstArrivalMs, LastArrivalMs       int64  // in the original
 
+	Revived         uint64 // that have expired since the backup
 	LostRecords     uint64 // whose loss had been accepted; a lower bound
 	Decrypted       uint64 // encrypted records of a stream whose encryption had been stopped
 	OmittedPolicies int
@@ -49,7 +52,7 @@ type Result struct {
 func (src *Source) DryRun(ctx context.Context, o Options) (Result, error) {
 	_, res := src.plan(o.Name)
 	discard := func(context.Context, *runnelv1.WriteStreamRestoreRequest, int) error { return nil }
-	err := src.walk(ctx, src.cursors(res.Groups), &sender{settings: src.Stream.Settings(), write: discard, progress: o.Progress, result: &res})
+	err := src.walk(ctx, src.cursors(res.Groups), &sender{src: src, settings: src.Stream.Settings(), options: o, write: discard, result: &res})
 	return res, err
 }
 
@@ -94,7 +97,7 @@ func (src *Source) Restore(ctx context.Context, cluster runnelv1.StreamRestoreSe
 		_, err := persist(ctx, cluster.WriteStreamRestore, req)
 		return err
 	}
-	if err := src.walk(ctx, cursors, &sender{settings: src.Stream.Settings(), write: write, progress: o.Progress, result: &res}); err != nil {
+	if err := src.walk(ctx, cursors, &sender{src: src, settings: src.Stream.Settings(), options: o, write: write, result: &res}); err != nil {
 		return res, err
 	}
 	finish := &runnelv1.FinishStreamRestoreRequest{

@@ -19,9 +19,10 @@ const (
 
 // sender collects blocks and checkpoints into requests, and counts them.
 type sender struct {
+	src      *Source
 	settings *metadata.Settings // of the original
+	options  Options
 	write    func(ctx context.Context, req *runnelv1.WriteStreamRestoreRequest, bytes int) error
-	progress func(bytes int64) // may be nil
 	result   *Result
 
 	request *runnelv1.WriteStreamRestoreRequest // nil if nothing is pending
@@ -40,6 +41,8 @@ func (s *sender) add(ctx context.Context, c *cursor, b stream.Block) error {
 		return nil
 	case b.Last() <= c.copies.storedLast:
 		return s.addCopied(ctx, c, b)
+	case h.ArrivedMs < s.src.sinceMs:
+		return nil
 	}
 	var checkpoints []*runnelv1.RestoreCheckpoint
 	for len(c.checkpoints) > 0 && c.checkpoints[0].Next <= b.Last() {
@@ -52,7 +55,7 @@ func (s *sender) add(ctx context.Context, c *cursor, b stream.Block) error {
 		}
 		part.Checkpoints = append(part.Checkpoints, checkpoints...)
 	}
-	s.count(c, tallyOf(b))
+	s.count(c, s.tallyOf(b))
 	return nil
 }
 
@@ -71,14 +74,18 @@ func (s *sender) addBlock(ctx context.Context, c *cursor, b stream.Block, checkp
 
 // tally describes the records of a block.
 type tally struct {
-	records                uint64
+	records, revived       uint64
 	bytes, firstMs, lastMs int64
 	sealed                 bool
 }
 
-func tallyOf(b stream.Block) tally {
+func (s *sender) tallyOf(b stream.Block) tally {
 	h := b.Header()
-	return tally{records: uint64(h.Count), bytes: int64(h.Bytes), firstMs: h.ArrivedMs, lastMs: h.ArrivedMs, sealed: b.Sealed()}
+	t := tally{records: uint64(h.Count), bytes: int64(h.Bytes), firstMs: h.ArrivedMs, lastMs: h.ArrivedMs, sealed: b.Sealed()}
+	if h.ArrivedMs < s.options.ExpiredMs {
+		t.revived = t.records
+	}
+	return t
 }
 
 func (s *sender) count(c *cursor, t tally) {
@@ -89,12 +96,13 @@ func (s *sender) count(c *cursor, t tally) {
 	r.LastArrivalMs = max(r.LastArrivalMs, t.lastMs)
 	c.records += t.records
 	r.Records += t.records
+	r.Revived += t.revived
 	r.Bytes += t.bytes
 	if t.sealed && s.settings.KeyID == "" {
 		r.Decrypted += t.records
 	}
-	if s.progress != nil {
-		s.progress(r.Bytes)
+	if s.options.Progress != nil {
+		s.options.Progress(r.Bytes)
 	}
 }
 

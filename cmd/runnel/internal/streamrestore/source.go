@@ -2,7 +2,7 @@
 // the stream and indexes its records, and Source.Restore copies them.
 //
 // A resumed restore skips as many records as each shard has. Which records are copied must therefore
-// depend only on the backup, and never on the time or the cluster.
+// depend only on the backup and the restore's identity, and never on the time or the cluster.
 package streamrestore
 
 import (
@@ -34,6 +34,9 @@ type Source struct {
 	groups []string // the consumer groups, sorted
 
 	groupFilters map[string]string // patterns by group
+
+	sinceMs int64                      // see Since
+	keys    map[uint32]*stream.DataKey // by number; nil until Unlock
 }
 
 // Find returns a stream of the backup with the given ID or, for "", of the newest backup that has it.
@@ -153,7 +156,7 @@ func (src *Source) consumerFilters() map[string]string {
 func (src *Source) definition(name string) (c *metadata.BeginRestore, omittedPolicies int) {
 	s := src.Stream
 	c = &metadata.BeginRestore{Name: name, RetentionHours: s.RetentionHours, Settings: *s.Settings()}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", src.Manifest.ID, s.ID))
+	sum := sha256.Sum256(src.identity())
 	c.Settings.RestoredFrom = max(binary.BigEndian.Uint32(sum[:]), 1)
 	for _, sh := range src.shards {
 		c.Shards = append(c.Shards, *sh.Shard)

@@ -24,6 +24,7 @@ func (src *Source) cursors(groups []string) []*cursor {
 	for i, sh := range src.shards {
 		c := &cursor{shard: *sh}
 		c.extents = slices.Clone(c.extents)
+		c.copies.horizonMs = max(c.copies.horizonMs, src.sinceMs)
 		c.checkpoints = slices.DeleteFunc(slices.Clone(c.checkpoints), func(p checkpoint) bool {
 			_, found := slices.BinarySearch(groups, p.group)
 			return !found
