@@ -6,6 +6,8 @@ import (
 	"math"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/host/supervise"
 	"github.com/runnel-io/runnel/internal/lib/retry"
@@ -83,6 +85,13 @@ func (b *browse) run(ctx context.Context, req *runnelv1.BrowseRecordsRequest) (e
 	from, err := b.startOf(ctx, meta, req)
 	if err != nil {
 		return err
+	}
+	warning, err := shardscan.Behind(ctx, b.env.Broker, meta, from, 0)
+	if err != nil {
+		return err
+	}
+	if warning != "" {
+		_ = grpc.SetHeader(ctx, map[string][]string{wire.Warning: {warning}}) // fails only if the call has ended
 	}
 	if req.GetFollow() && req.GetStart() != nil {
 		if req.GetToken() == nil || from.Backward {

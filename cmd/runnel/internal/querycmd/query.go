@@ -17,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/cmd/runnel/internal/sqltext"
 	"github.com/runnel-io/runnel/internal/lib/sqltoken"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -154,10 +155,16 @@ func (q *batchQuery) runOne(ctx context.Context, c *client.Client, req *runnelv1
 		return err
 	}
 	s, err := sqltext.PrintResult(q.Out, q.Config.Output, result.Recv)
-	if err != nil || !cli.Terminal(q.Err) {
+	if err != nil {
 		return err
 	}
-	fmt.Fprintln(q.Err, "--", describe(s))
+	header, _ := result.Header() // it has arrived, because the result has
+	for _, warning := range header.Get(wire.Warning) {
+		fmt.Fprintln(q.Err, "warning:", warning)
+	}
+	if cli.Terminal(q.Err) {
+		fmt.Fprintln(q.Err, "--", describe(s))
+	}
 	return nil
 }
 

@@ -143,6 +143,7 @@ function Tile({
       description={query.data ? `Updated at ${fmt.time(query.data.loadedMs)}` : query.error ? "Failed" : "Running"}
       actions={actions}
     >
+      {query.data?.result.warning && <Notice tone="warn">{query.data.result.warning}</Notice>}
       <Loaded query={query}>
         {({ result }) =>
           chart.type === ChartType.TABLE && isFigures(result) ? (

@@ -46,7 +46,7 @@ const titleOf = ({ summary, columns }: Result, i: number) =>
 
 export function Results({ results, chart: chosen, onChange }: Props) {
   const [shown, setShown] = useState(results.length - 1);
-  const result = results[shown] ?? { columns: [], rows: [], truncated: false };
+  const result: Result = results[shown] ?? { columns: [], rows: [], truncated: false };
   const isScript = results.length > 1;
   const { columns, rows, summary, truncated } = result;
   const [saving, setSaving] = useState(false);
@@ -82,6 +82,7 @@ export function Results({ results, chart: chosen, onChange }: Props) {
             </Notice>
           ),
       )}
+      {result.warning && <Notice tone="warn">{result.warning}</Notice>}
       {isScript && (
         <div class="query-bar">
           <Field label="Statement">

@@ -12,6 +12,8 @@ export interface Result {
   columns: Column[];
   rows: Row[];
   truncated: boolean;
+  /** Why the query may have missed records. */
+  warning?: string | null;
   /** Missing if the console stopped reading because the rows were too large. */
   summary?: QuerySummary;
 }

@@ -50,6 +50,7 @@ export async function runQuery(
   try {
     for await (const { columns, rows, summary } of queries.runQuery(request, {
       signal: AbortSignal.any([signal, finished.signal]),
+      onHeader: (headers) => (result.warning = headers.get("runnel-warning")),
     })) {
       if (columns.length) result.columns = columns;
       for (const { values, nulls } of rows) {

@@ -26,6 +26,8 @@ export class Feed {
   skipped = 0;
   filterErrors = 0;
   filterError = "";
+  /** Why the latest call may have missed records. */
+  warning: string | null = null;
   private skippedAt = -Infinity;
   private batches: { records: BrowsedRecord[]; pageToken: Uint8Array }[] = [];
 

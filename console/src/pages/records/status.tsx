@@ -31,6 +31,7 @@ export function Notices({ control: { feed, status, error } }: Pick<Props, "contr
           {errorMessage(error)}
         </Notice>
       )}
+      {feed.warning && <Notice tone="warn">{feed.warning}</Notice>}
       {feed.skipped > 0 && (
         <Notice
           tone="info"

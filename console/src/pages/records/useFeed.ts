@@ -38,7 +38,7 @@ export function useFeed(stream: Stream, search: Search) {
     const filter = { partitionKey: search.key, text: search.text, jq: search.jq };
     yield* browse.browseRecords(
       { stream: stream.name, shard: search.shard, start, filter, follow, limit: feed.wanted },
-      { signal },
+      { signal, onHeader: (headers) => (feed.warning = headers.get("runnel-warning")) },
     );
   }
 

@@ -212,6 +212,6 @@ func (b *binder) stream(ctx context.Context, mentioned []string) (duckdb.Relatio
 	}
 	return streamtable.Open(ctx, streamtable.Request{
 		Broker: b.Broker, Session: b.session, Stream: name, From: b.Stream.From, To: b.Stream.To, Columns: mentioned, Scanned: b.scanned,
-		OnEncrypted: func() { b.stats.Encrypted = true },
+		OnEncrypted: func() { b.stats.Encrypted = true }, Warn: b.Stream.Warn,
 	})
 }

@@ -47,6 +47,8 @@ type Request struct {
 type Range struct {
 	Name     string // within the caller's account and region
 	From, To time.Time
+	// Warn, if set, is told before any row that the range is incomplete. It may be called more than once.
+	Warn func(text string) `json:"-"`
 }
 
 // Prepared holds the prepared statements of a workgroup, and authorizes their use.

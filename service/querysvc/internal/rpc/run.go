@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/metadata"
+
 	"github.com/runnel-io/runnel/api/grpcapi"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
@@ -32,6 +34,12 @@ func (s *Server) run(req *runnelv1.RunQueryRequest, call runnelv1.QueryService_R
 	records, err := streamRange(req.GetStream())
 	if err != nil {
 		return err
+	}
+	if records != nil {
+		var once sync.Once
+		records.Warn = func(text string) {
+			once.Do(func() { _ = call.SetHeader(metadata.Pairs(wire.Warning, text)) }) // fails only if the call has ended
+		}
 	}
 	id, stats, err := s.Queries.Run(ctx, execution.Request{
 		Request: executor.Request{

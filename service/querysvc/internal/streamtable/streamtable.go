@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
+	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/service/internal/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
@@ -29,6 +30,8 @@ type Request struct {
 	Scanned  func(bytes int64) error // is called for each stored record, and may end the scan
 	// OnEncrypted, if set, is called for each encrypted record before it is used.
 	OnEncrypted func()
+	// Warn, if set, is told when the stream is a copy that lacks part of the range.
+	Warn func(text string)
 }
 
 // Open reads the records that are stored when it begins. It uses none of the shards' read quota.
@@ -40,12 +43,14 @@ func Open(ctx context.Context, req Request) (duckdb.Relation, error) {
 	if err != nil {
 		return duckdb.Relation{}, err
 	}
-	start := shardscan.Cursor{Stream: meta.ID, Shard: shardscan.AllShards}
+	start := shardscan.Cursor{Stream: meta.ID, Shard: shardscan.AllShards, SinceMs: max(0, req.From.UnixMilli())}
+	if err := req.warnIfBehind(ctx, meta, start); err != nil {
+		return duckdb.Relation{}, err
+	}
 	snapshot, err := shardscan.Take(ctx, req.Broker, start)
 	if err != nil {
 		return duckdb.Relation{}, err
 	}
-	start.SinceMs = max(0, req.From.UnixMilli())
 	write := func(renamed map[string]string) (*encoder, string, error) {
 		file, err := os.CreateTemp(req.Session.Dir(), "records")
 		if err != nil {
@@ -57,7 +62,9 @@ func Open(ctx context.Context, req Request) (duckdb.Relation, error) {
 		rows := newEncoder(out, req.Columns)
 		rows.renamed = renamed
 		if err = req.copy(ctx, snapshot.Scan(start), rows); err == nil && rows.count == 0 {
-			err = req.sample(ctx, snapshot.Scan(snapshot.End().Reversed()), rows)
+			newest := snapshot.End().Reversed()
+			newest.SinceMs = 0
+			err = req.sample(ctx, snapshot.Scan(newest), rows)
 		}
 		return rows, file.Name(), cmp.Or(err, out.Flush())
 	}
@@ -81,6 +88,14 @@ func Open(ctx context.Context, req Request) (duckdb.Relation, error) {
 		return duckdb.Relation{}, err
 	}
 	return duckdb.Relation{SQL: rows.query(path), Files: []string{path}}, nil
+}
+
+func (req *Request) warnIfBehind(ctx context.Context, meta *metadata.Stream, start shardscan.Cursor) error {
+	warning, err := shardscan.Behind(ctx, req.Broker, meta, start, max(0, req.To.UnixMilli()))
+	if warning != "" && req.Warn != nil {
+		req.Warn(warning)
+	}
+	return err
 }
 
 func (req *Request) copy(ctx context.Context, records *shardscan.Scanner, rows *encoder) error {
