@@ -18,6 +18,7 @@ type Copy struct {
 	foreign bool
 	open    map[uint32]mirror.Shard
 	last    map[uint32]mirror.Place
+	floor   stream.Position // of the positions from a Runnel
 }
 
 // NewCopy creates a copy of a stream that is 12 hours old. The source is a Runnel unless foreign is set.
@@ -66,7 +67,7 @@ func (c *Copy) Append(shard uint32, arrivedMs int64, data ...string) {
 		if c.foreign {
 			records[i].Number = ForeignNumber(shard, int(last)+i+1)
 		} else {
-			records[i].Position = max(last, stream.Position(1e6/(shard+1))) + stream.Position(7+i)
+			records[i].Position = max(last, c.floor+stream.Position(1e6/(shard+1))) + stream.Position(7+i)
 		}
 	}
 	c.append(shard, mirror.Append{Records: records})

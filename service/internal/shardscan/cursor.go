@@ -13,7 +13,7 @@ const AllShards = -1
 
 // Cursor divides the records of a stream into earlier and later ones. Positions number the records
 // of a Raft group across its shards, so its size does not depend on the number of shards, unless a
-// mirror has copied the stream.
+// mirror has copied or stopped the stream.
 type Cursor struct {
 	Stream   stream.StreamID `json:"stream"`
 	Shard    int64           `json:"shard"`
@@ -22,7 +22,7 @@ type Cursor struct {
 	// Groups lacks the groups in which all records are later ones.
 	Groups map[uint32]Cut `json:"groups,omitempty"`
 	// Shards has the places in a copied stream, by group and shard. Copied positions are ordered only
-	// within a shard, so a scan of such a stream ignores those of Groups.
+	// within a shard, so a scan of such a stream uses a place in Groups only if it is Shared.
 	Shards map[uint32]map[uint32]Cut `json:"shards,omitempty"`
 }
 
@@ -31,28 +31,38 @@ func At(s *metadata.Stream, sh *metadata.Shard, p stream.Position) Cursor {
 	c := Cursor{Stream: s.ID, Shard: int64(sh.ID.Index)}.clone()
 	// A shard's positions rise across its groups, so the same position divides its records in each.
 	for _, group := range sh.Groups() {
-		c.set(piece{group, sh.ID.Index, s.Settings().Mirror.Copied()}, Cut{At: p})
+		c.set(piece{group, sh.ID.Index, hasCopies(s)}, Cut{At: p})
 	}
 	return c
+}
+
+// hasCopies reports whether a stream has copied records, or may get some because a mirror has stopped it. That
+// never ends, and it begins before the other cluster issues a position. The stream's copies therefore follow
+// every place in a group that an earlier cursor has.
+func hasCopies(s *metadata.Stream) bool {
+	role := s.Settings().Mirror
+	return role.Copied() || role.Epoch != 0
 }
 
 // piece identifies the records that a shard has in one group.
 type piece struct {
 	group, index uint32
-	copied       bool // a mirror created the stream
+	copied       bool // see hasCopies
 }
 
 func (c Cursor) cut(p piece) Cut {
-	if p.copied {
-		return c.Shards[p.group][p.index]
+	shared := c.Groups[p.group]
+	if own, ok := c.Shards[p.group][p.index]; p.copied && (ok || !shared.Shared) {
+		return own
 	}
-	return c.Groups[p.group]
+	return shared
 }
 
 // set changes a cursor that clone has returned.
 func (c Cursor) set(p piece, cut Cut) {
 	switch {
 	case !p.copied:
+		cut.Shared = true
 		c.Groups[p.group] = cut
 	case c.Shards[p.group] == nil:
 		c.Shards[p.group] = map[uint32]Cut{p.index: cut}
@@ -68,6 +78,8 @@ type Cut struct {
 	Done uint32 `json:"done,omitempty"`
 	// Records is about how many records precede At. Only Snapshot.End sets it.
 	Records uint64 `json:"records,omitempty"`
+	// Shared marks a group's place from a time when the stream had no copies. It holds for all shards of the group.
+	Shared bool `json:"shared,omitempty"`
 }
 
 func (c Cursor) clone() Cursor {

@@ -48,7 +48,7 @@ func Take(ctx context.Context, b *broker.Broker, start Cursor) (*Snapshot, error
 		}
 	}
 	s := &Snapshot{broker: b, start: start, groups: slices.Sorted(maps.Keys(groups)), extents: make([]broker.Extents, len(groups))}
-	s.copied = meta.Settings().Mirror.Copied()
+	s.copied = hasCopies(meta)
 	var calls errgroup.Group
 	for i, group := range s.groups {
 		req := broker.ExtentsRequest{Group: group, Stream: start.Stream, Shard: start.Shard}
@@ -67,9 +67,12 @@ func Take(ctx context.Context, b *broker.Broker, start Cursor) (*Snapshot, error
 func (s *Snapshot) End() Cursor {
 	end := s.start.clone()
 	for i, group := range s.groups {
-		// A deposed leader can be behind the one that was asked before.
-		if e := s.extents[i]; e.Next >= end.Groups[group].At {
-			end.Groups[group] = Cut{At: e.Next, Records: e.Records}
+		switch e, cut := s.extents[i], end.Groups[group]; {
+		case s.copied:
+			cut.Records = e.Records
+			end.Groups[group] = cut
+		case e.Next >= cut.At: // a deposed leader can be behind the one that was asked before
+			end.Groups[group] = Cut{At: e.Next, Records: e.Records, Shared: true}
 		}
 		for _, e := range s.extents[i].Shards {
 			if p := (piece{group, e.Index, s.copied}); s.copied && e.Last+1 >= end.cut(p).At {
