@@ -27,8 +27,9 @@ func findExpired(ctx context.Context, view *shardview.View, skippedCopies bool, 
 	}
 	switch {
 	case next <= req.From:
-	case passed(in.dropped), passed(in.Span), skippedCopies:
+	case passed(in.dropped), passed(in.Span), skippedCopies && !view.OnlyLost(ctx, req.From, st.HorizonMs(nowMs)):
 		p.Expired = stream.ExpiredRange{From: req.From, Next: next, Certain: true}
+	case skippedCopies: // readers pass over an accepted loss, as in any stream
 	case max(req.UnreadSinceMs, st.OpenedMs-inFlightMs) < max(st.HorizonMs(nowMs), view.StoredFloorMs()):
 		p.Expired, err = view.ExpiredBetween(ctx, req.From, next)
 	}

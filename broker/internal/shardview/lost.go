@@ -40,3 +40,14 @@ func (v *View) After(ctx context.Context, in shardstate.Run, stored stream.Posit
 	found, err := v.searchBlock(ctx, blocks[0], func(*mirror.Place) bool { return true })
 	return found.record, err == nil && found.at > stored
 }
+
+// OnlyLost reports whether no record from a position on can have expired, so that any which a read skips were lost.
+// Records expire oldest first. None has if the stream is younger than its floors, and none after one that is readable.
+func (v *View) OnlyLost(ctx context.Context, from stream.Position, floorMs int64) bool {
+	ref, err := v.svc.groups.ShardByID(ctx, v.id)
+	if err == nil && ref.Stream.CreatedMs-mirror.MaxAheadMs > max(floorMs, v.copies.Get().FloorMs, v.StoredFloorMs()) {
+		return true
+	}
+	oldest, _ := v.Read(ctx, 1, floorMs, 1, 1) // an error proves nothing, and must not stop a read of later records
+	return len(oldest.Blocks) > 0 && oldest.Blocks[0].Header().First < from
+}

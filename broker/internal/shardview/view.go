@@ -55,8 +55,8 @@ type Result struct {
 	Blocks  []stream.Block
 	Origins [][]stream.Origin // empty, or an entry for each block
 	Next    stream.Position
-	// SkippedCopies means that records between the start of the read and Blocks have expired, of which the last
-	// was copied or was followed by a run of copies.
+	// SkippedCopies means that records between the start of the read and Blocks are gone, of which the last
+	// was copied or was followed by a run of copies. They have expired, unless View.OnlyLost is true.
 	SkippedCopies bool
 }
 

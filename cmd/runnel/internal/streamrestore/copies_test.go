@@ -14,6 +14,7 @@ import (
 
 	"github.com/runnel-io/runnel/backup"
 	"github.com/runnel-io/runnel/backup/restore"
+	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/internal/core/caps"
 	"github.com/runnel-io/runnel/internal/core/compression"
 	"github.com/runnel-io/runnel/internal/core/damage"
@@ -148,12 +149,58 @@ func TestExpiredCopiesStayExpired(t *testing.T) {
 	})
 }
 
+func (w *world) evict(now *clock) {
+	now.ahead.Add(int64(2 * time.Hour))
+	testenv.Eventually(w.T, "all records are evicted", func() bool {
+		time.Sleep(5 * time.Second)
+		return !slices.ContainsFunc(w.backup().Groups, func(g backup.Group) bool { return len(g.Segments) > 0 })
+	})
+}
+
+// loseObject accepts the loss of the object that has the records with a retention of 48 hours. A reader must then
+// pass from the first lost record to next, without a report of expiry.
+func (w *world) loseObject(dir string, lost, next stream.Stamp) (gaps []damage.Gap) {
+	objects, _ := filepath.Glob(filepath.Join(dir, "*/*/*/8-*"))
+	w.must(os.WriteFile(objects[0], []byte("corrupt"), 0o600))
+	testenv.Eventually(w.T, "the loss is accepted", func() bool {
+		_, err := w.broker.Repair().Verify(w.Context(), "1")
+		w.must(err)
+		time.Sleep(5 * time.Second)
+		gaps, _ = w.broker.Repair().AcceptLoss(w.Context(), "s")
+		return len(gaps) > 0
+	})
+	p, err := w.broker.ReadUnread(w.Context(), broker.Place{Shard: w.stream("s").Shards()[0].ID, Next: lost.Sequence.Position}, 0, 0, 1000)
+	if w.must(err); p.Blocks[0].First != next.Sequence.Position || p.Expired.Next != 0 {
+		w.Errorf("a read across the loss continues at %d, and reports the expiry of %+v", p.Blocks[0].First, p.Expired)
+	}
+	return gaps
+}
+
+func TestLossOfTheFirstCopiesIsNoExpiry(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var now clock
+		dir := t.TempDir()
+		w := start(t, 1, now.install, func(cfg *node.Config) { cfg.TierTo, cfg.Broker.TierLocalAge = dir, time.Hour })
+		c := testbroker.NewCopy(t, w.broker, "s", 1, false, func(s *mirror.Stream) { s.RetentionHours = 48 })
+		w.fill(c, 0, time.Hour, 100)
+		w.must(w.broker.SetRetention(t.Context(), "s", 24, stream.RetentionSet))
+		w.fill(c, 0, time.Hour, 100)
+		stamps, _ := w.read("s", w.stream("s").Shards()[0])
+		w.evict(&now)
+		w.loseObject(dir, stamps[0], stamps[10])
+	})
+}
+
 func TestTieredCopyAndItsLoss(t *testing.T) {
 	testbroker.EachSource(t, simulate, func(t *testing.T, foreign bool) {
 		var now clock
 		dir := t.TempDir()
 		w := start(t, 1, now.install, func(cfg *node.Config) { cfg.TierTo, cfg.Broker.TierLocalAge = dir, time.Hour })
-		c := testbroker.NewCopy(t, w.broker, "s", 1, foreign)
+		c := testbroker.NewCopy(t, w.broker, "s", 1, foreign, func(s *mirror.Stream) {
+			if foreign { // old enough for records to expire
+				s.CreatedMs = 1
+			}
+		})
 		for _, hours := range []int{48, 24, 24} { // the middle records get an object of their own
 			w.fill(c, 0, time.Hour, 100)
 			w.fill(c, 0, time.Hour, 100)
@@ -164,24 +211,11 @@ func TestTieredCopyAndItsLoss(t *testing.T) {
 		shard := w.stream("s").Shards()[0]
 		want := w.contents("s")
 		stamps, _ := w.read("s", shard)
-		now.ahead.Add(int64(2 * time.Hour))
-		testenv.Eventually(t, "all records are evicted", func() bool {
-			time.Sleep(5 * time.Second)
-			return !slices.ContainsFunc(w.backup().Groups, func(g backup.Group) bool { return len(g.Segments) > 0 })
-		})
+		w.evict(&now)
 		w.wantContents("s", want)
 		w.restoreAndCompare("whole")
 
-		objects, _ := filepath.Glob(filepath.Join(dir, "*/*/*/8-*"))
-		w.must(os.WriteFile(objects[0], []byte("corrupt"), 0o600))
-		var gaps []damage.Gap
-		testenv.Eventually(t, "the loss is accepted", func() bool {
-			_, err := w.broker.Repair().Verify(t.Context(), "1")
-			w.must(err)
-			time.Sleep(5 * time.Second)
-			gaps, _ = w.broker.Repair().AcceptLoss(t.Context(), "s")
-			return len(gaps) > 0
-		})
+		gaps := w.loseObject(dir, stamps[20], stamps[40])
 		for i, stamp := range stamps {
 			number := stamp.Sequence.String()
 			if foreign {

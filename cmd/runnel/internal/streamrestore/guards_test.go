@@ -155,7 +155,7 @@ func TestOnlyListedBlocksAreCopied(t *testing.T) {
 	dir, sum := backup.Dir(t.TempDir()), fmt.Sprintf("%x", sha256.Sum256(file))
 	walk := func(packs ...byte) (res Result, sent *writeRequest, err error) {
 		in := &container{increments: [][]backup.Piece{{{SHA256: sum, Bytes: int64(len(file)), Rows: 4}}}}
-		sh := &shard{Shard: &metadata.Shard{}, extents: []extent{{in, 1, stream.MaxPosition, packs}}, checkpoints: []checkpoint{{group: "g"}}}
+		sh := &shard{Shard: &metadata.Shard{}, extents: []extent{{in: in, first: 1, last: stream.MaxPosition, packs: packs}}, checkpoints: []checkpoint{{group: "g"}}}
 		sh.checkpoints[0].Next = 3
 		src := &Source{Stream: &metadata.Stream{ID: 1}, from: dir, shards: []*shard{sh}}
 		write := func(_ context.Context, req *writeRequest, _ int) error {

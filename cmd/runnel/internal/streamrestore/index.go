@@ -25,7 +25,7 @@ import (
 // shard is where a shard's records are in the backup.
 type shard struct {
 	*metadata.Shard
-	extents     []extent     // by position; they do not overlap
+	extents     []extent     // by span and position; they do not overlap
 	checkpoints []checkpoint // by position
 	horizonMs   int64        // records that arrived earlier had expired
 	copies      copies
@@ -38,6 +38,8 @@ type extent struct {
 	// packs lists the packs that have its blocks, as uvarint differences between their positions. Other
 	// packs can have blocks of the shard too, which were rejected.
 	packs []byte
+	span  int        // its number in the shard's history; stored positions of copies do not rise across groups
+	runs  copiedRuns // of the container's group
 }
 
 type checkpoint struct {
@@ -100,7 +102,9 @@ func (x *indexer) finish() {
 	}
 }
 
-func compareExtents(a, b extent) int { return cmp.Compare(a.first, b.first) }
+func compareExtents(a, b extent) int {
+	return cmp.Or(cmp.Compare(a.span, b.span), cmp.Compare(a.first, b.first))
+}
 
 // runRow is a row of a shard's index in its group.
 type runRow struct {
@@ -165,10 +169,7 @@ func (x *indexer) readGroup(ctx context.Context, g backup.Group) error {
 			st, ok := m.Shard(sh.ID)
 			if ok && st.Phase != shardlog.Deleting {
 				sh.horizonMs = max(sh.horizonMs, st.FloorMs)
-				if copied := st.Mirror.Get(); copied.StoredLast != 0 {
-					sh.copies = copies{storedLast: copied.StoredLast, last: copied.Last, horizonMs: copied.FloorMs}
-				}
-				sh.addExtents(g.Group, extents[sh.ID.Index])
+				sh.addExtents(g.Group, sh.copies.add(&st), extents[sh.ID.Index])
 			}
 			if sh.Group == g.Group && sh.Phase == metadata.Open && st.Phase != shardlog.Open {
 				return damaged("%s is open in the metadata, but not in its group", sh.ID.Name())
@@ -262,18 +263,18 @@ func (x *indexer) addTieredExtents(ctx context.Context, g backup.Group, state st
 
 // addExtents adds a group's extents, cut to the spans during which the shard was in that group. A run
 // continues across an absence if the shard has returned to the same segment.
-func (sh *shard) addExtents(group uint32, extents []extent) {
+func (sh *shard) addExtents(group uint32, runs copiedRuns, extents []extent) {
 	sorting.Sort(extents, compareExtents)
-	after := sh.copies.stored(sh.History.Dropped())
-	for _, span := range append(slices.Clone(sh.History.Earlier()), spans.Span{Group: sh.Group, Last: stream.MaxPosition}) {
-		span.Last = sh.copies.stored(span.Last)
+	after := runs.stored(sh.History.Dropped())
+	for n, span := range append(slices.Clone(sh.History.Earlier()), spans.Span{Group: sh.Group, Last: stream.MaxPosition}) {
+		span.Last = runs.stored(span.Last)
 		for i, e := range extents {
 			if i+1 < len(extents) {
 				e.last = min(e.last, extents[i+1].first-1)
 			}
 			e.first, e.last = max(e.first, after+1), min(e.last, span.Last)
 			if span.Group == group && e.first <= e.last {
-				e.packs = packsWithin(e.packs, after, span.Last)
+				e.packs, e.span, e.runs = packsWithin(e.packs, after, span.Last), n, runs
 				sh.extents = append(sh.extents, e)
 			}
 		}

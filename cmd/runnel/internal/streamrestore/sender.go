@@ -30,17 +30,17 @@ type sender struct {
 	bytes   int
 }
 
-// add sends a shard's next block, with the checkpoints that are before its last record.
+// add sends a shard's next block, which is in its first extent, with the checkpoints that are before its last record.
 func (s *sender) add(ctx context.Context, c *cursor, b stream.Block) error {
 	h := b.Header()
-	switch {
+	switch run, copied := c.extents[0].runs.at(h.First); {
 	case b.Lost(): // its arrival time is only a lower bound
 		s.result.LostRecords += uint64(h.Count)
 		return nil
 	case h.ArrivedMs < c.horizonMs:
 		return nil
-	case b.Last() <= c.copies.storedLast:
-		return s.addCopied(ctx, c, b)
+	case copied:
+		return s.addCopied(ctx, c, run, b)
 	case h.ArrivedMs < s.src.sinceMs:
 		return nil
 	}
