@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/service/internal/shardscan"
 	"github.com/runnel-io/runnel/service/internal/textprep"
 	"github.com/runnel-io/runnel/service/querysvc/internal/duckdb"
@@ -44,8 +43,12 @@ func Open(ctx context.Context, req Request) (duckdb.Relation, error) {
 		return duckdb.Relation{}, err
 	}
 	start := shardscan.Cursor{Stream: meta.ID, Shard: shardscan.AllShards, SinceMs: max(0, req.From.UnixMilli())}
-	if err := req.warnIfBehind(ctx, meta, start); err != nil {
+	warning, err := shardscan.Behind(ctx, req.Broker, meta, start, max(0, req.To.UnixMilli()))
+	if err != nil {
 		return duckdb.Relation{}, err
+	}
+	if warning != "" && req.Warn != nil {
+		req.Warn(warning)
 	}
 	snapshot, err := shardscan.Take(ctx, req.Broker, start)
 	if err != nil {
@@ -88,14 +91,6 @@ func Open(ctx context.Context, req Request) (duckdb.Relation, error) {
 		return duckdb.Relation{}, err
 	}
 	return duckdb.Relation{SQL: rows.query(path), Files: []string{path}}, nil
-}
-
-func (req *Request) warnIfBehind(ctx context.Context, meta *metadata.Stream, start shardscan.Cursor) error {
-	warning, err := shardscan.Behind(ctx, req.Broker, meta, start, max(0, req.To.UnixMilli()))
-	if warning != "" && req.Warn != nil {
-		req.Warn(warning)
-	}
-	return err
 }
 
 func (req *Request) copy(ctx context.Context, records *shardscan.Scanner, rows *encoder) error {
