@@ -14,6 +14,8 @@ type onceID struct {
 
 var errUnderWay = stream.Errorf(stream.CodeUnavailable, "the producer already has a batch in flight for this shard")
 
+var errMayBeCopied = stream.Errorf(stream.CodeForgotten, "the batch is older than the stream's promotion; it may have been stored at the former source and copied")
+
 // known answers a batch that is stored once if it need not be stored. What is in flight
 // is not known yet: who put it again asks again. Under the lock, and after the shard has said
 // why it takes no records, if so: what was stored before it was closed is then found.
@@ -31,6 +33,8 @@ func (c *Coalescer) known(k *call, b *Batch, why error) bool {
 		k.refuseBatch(len(b.Records), err)
 	case stored:
 		k.settle(Span{Count: len(b.Records), First: at.First, ArrivedMs: at.ArrivedMs})
+	case b.Once.Age != 0 && c.cfg.Machine.MayBeCopied(b.Shard, b.Once, c.clock.NowMs()):
+		k.refuseBatch(len(b.Records), errMayBeCopied)
 	default:
 		return false
 	}

@@ -348,6 +348,13 @@ groups:
         annotations:
           summary: "Records expired at a mirror's source before they were copied. Run 'runnel cluster status'."
 
+      - alert: RunnelMirrorBothWritable
+        expr: max by (kind) (runnel_health_conditions{kind="mirror_both_writable"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A promoted stream and its former source both take puts. Run 'runnel cluster status'."
+
       - alert: RunnelCatalogFilling
         expr: max by (kind) (runnel_health_conditions{kind="catalog_filling"}) > 0
         for: 15m

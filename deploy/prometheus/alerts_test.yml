@@ -289,6 +289,7 @@ tests:
       - {series: 'runnel_health_conditions{kind="trigger_stalled", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="mirror_stalled", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="mirror_gap", instance="a"}', values: "2x70"}
+      - {series: 'runnel_health_conditions{kind="mirror_both_writable", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="queue_stalled", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="capture_stalled", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="subscription_stalled", instance="a"}', values: "2x70"}
@@ -406,6 +407,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kind: mirror_gap}
             exp_annotations: {summary: "Records expired at a mirror's source before they were copied. Run 'runnel cluster status'."}
+      - alertname: RunnelMirrorBothWritable
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: mirror_both_writable}
+            exp_annotations: {summary: "A promoted stream and its former source both take puts. Run 'runnel cluster status'."}
       - alertname: RunnelCatalogFilling
         eval_time: 65m
         exp_alerts:

@@ -2,7 +2,8 @@
 // clusters copy from this one. See docs/design/mirrors.md.
 //
 // Package rpc stores a mirror in package definition. One node then runs its planner, every node runs the
-// copiers of the shards that it leads, and package status combines what they see.
+// copiers of the shards that it leads, and package status combines what they see. After a promotion,
+// package watch checks that the source takes no more puts.
 package mirrorsvc
 
 import (
@@ -22,6 +23,7 @@ import (
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/runnelsource"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/standby"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/status"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/watch"
 )
 
 // Network is what the node's mirrors may use to reach their sources.
@@ -35,6 +37,7 @@ type Service struct {
 	board    *status.Board
 	planners *planner.Planners
 	copiers  *copier.Pool
+	watcher  watch.Watcher
 	api      *rpc.Server
 }
 
@@ -52,6 +55,7 @@ func New(env *service.Env, cfg Config) *Service {
 	return &Service{
 		env: env, grpcAddr: cfg.GRPCAddr, store: store, board: board, planners: planners,
 		copiers: copier.NewPool(copier.Deps{Env: env, Store: store, Sources: sources, Board: board, Ended: planners.Ended}),
+		watcher: watch.Watcher{Env: env, Store: store, Network: &sources.Network},
 		api:     &rpc.Server{Env: env, Store: store, Sources: sources, Board: board, Planners: planners, Standby: consumers},
 	}
 }
@@ -69,13 +73,14 @@ func (s *Service) Register(r *service.Registry) error {
 
 // Run implements service.Service.
 func (s *Service) Run(ctx context.Context) error {
-	watch := func(ctx context.Context, changed func([]*definition.Mirror)) {
+	mirrors := func(ctx context.Context, changed func([]*definition.Mirror)) {
 		s.store.Watch(ctx, func(all []*definition.Mirror) {
 			changed(all)
 			s.copiers.Changed()
 		})
 	}
-	jobs.Run(ctx, s.copiers.Run, jobs.Each(jobs.Owner{KV: s.env.KV, Service: supervise.Mirrors}, watch, s.planners.Job))
+	owner := jobs.Owner{KV: s.env.KV, Service: supervise.Mirrors}
+	jobs.Run(ctx, s.copiers.Run, jobs.Each(owner, mirrors, s.planners.Job), jobs.Each(owner, s.store.FollowWatches, s.watcher.Job))
 	return nil
 }
 

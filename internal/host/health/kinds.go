@@ -57,6 +57,8 @@ const (
 	MirrorStalled Kind = "mirror_stalled"
 	// MirrorGap means that records expired at a mirror's source before they were copied.
 	MirrorGap Kind = "mirror_gap"
+	// MirrorBothWritable means that a promoted stream and its former source both take puts.
+	MirrorBothWritable Kind = "mirror_both_writable"
 )
 
 // Class says how the conditions of a kind are reported.
@@ -102,6 +104,7 @@ var Classes = []Class{
 	{Kind: PartitionsMissing, Check: "catalog", Tenant: true},
 	{Kind: MirrorStalled, Check: "mirrors", Tenant: true},
 	{Kind: MirrorGap, Check: "mirrors", Tenant: true},
+	{Kind: MirrorBothWritable, Check: "mirrors", Tenant: true},
 }
 
 // Class returns the kind's row of Classes. A kind that only a newer node knows is reported as a warning.

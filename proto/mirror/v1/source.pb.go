@@ -1305,6 +1305,103 @@ func (*SetStandbyResponse) Descriptor() ([]byte, []int) {
 	return file_mirror_v1_source_proto_rawDescGZIP(), []int{20}
 }
 
+type ReportPromotionRequest struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Stream   string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	Identity string                 `protobuf:"bytes,2,opt,name=identity,proto3" json:"identity,omitempty"`
+	// The name of the mirror in the other cluster.
+	Mirror        string `protobuf:"bytes,3,opt,name=mirror,proto3" json:"mirror,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportPromotionRequest) Reset() {
+	*x = ReportPromotionRequest{}
+	mi := &file_mirror_v1_source_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportPromotionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportPromotionRequest) ProtoMessage() {}
+
+func (x *ReportPromotionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_mirror_v1_source_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportPromotionRequest.ProtoReflect.Descriptor instead.
+func (*ReportPromotionRequest) Descriptor() ([]byte, []int) {
+	return file_mirror_v1_source_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ReportPromotionRequest) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
+}
+
+func (x *ReportPromotionRequest) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
+func (x *ReportPromotionRequest) GetMirror() string {
+	if x != nil {
+		return x.Mirror
+	}
+	return ""
+}
+
+type ReportPromotionResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportPromotionResponse) Reset() {
+	*x = ReportPromotionResponse{}
+	mi := &file_mirror_v1_source_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportPromotionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportPromotionResponse) ProtoMessage() {}
+
+func (x *ReportPromotionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_mirror_v1_source_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportPromotionResponse.ProtoReflect.Descriptor instead.
+func (*ReportPromotionResponse) Descriptor() ([]byte, []int) {
+	return file_mirror_v1_source_proto_rawDescGZIP(), []int{22}
+}
+
 var File_mirror_v1_source_proto protoreflect.FileDescriptor
 
 const file_mirror_v1_source_proto_rawDesc = "" +
@@ -1395,7 +1492,12 @@ const file_mirror_v1_source_proto_rawDesc = "" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +
 	"\bidentity\x18\x02 \x01(\tR\bidentity\x12\x18\n" +
 	"\astopped\x18\x03 \x01(\bR\astopped\"\x14\n" +
-	"\x12SetStandbyResponse2\x8e\x06\n" +
+	"\x12SetStandbyResponse\"d\n" +
+	"\x16ReportPromotionRequest\x12\x16\n" +
+	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +
+	"\bidentity\x18\x02 \x01(\tR\bidentity\x12\x16\n" +
+	"\x06mirror\x18\x03 \x01(\tR\x06mirror\"\x19\n" +
+	"\x17ReportPromotionResponse2\xf6\x06\n" +
 	"\rSourceService\x12Q\n" +
 	"\bIdentify\x12!.runnel.mirror.v1.IdentifyRequest\x1a\".runnel.mirror.v1.IdentifyResponse\x12Z\n" +
 	"\vListStreams\x12$.runnel.mirror.v1.ListStreamsRequest\x1a%.runnel.mirror.v1.ListStreamsResponse\x12Q\n" +
@@ -1407,7 +1509,8 @@ const file_mirror_v1_source_proto_rawDesc = "" +
 	"\n" +
 	"GetStandby\x12#.runnel.mirror.v1.GetStandbyRequest\x1a$.runnel.mirror.v1.GetStandbyResponse\x12W\n" +
 	"\n" +
-	"SetStandby\x12#.runnel.mirror.v1.SetStandbyRequest\x1a$.runnel.mirror.v1.SetStandbyResponseB\xbb\x01\n" +
+	"SetStandby\x12#.runnel.mirror.v1.SetStandbyRequest\x1a$.runnel.mirror.v1.SetStandbyResponse\x12f\n" +
+	"\x0fReportPromotion\x12(.runnel.mirror.v1.ReportPromotionRequest\x1a).runnel.mirror.v1.ReportPromotionResponseB\xbb\x01\n" +
 	"\x14com.runnel.mirror.v1B\vSourceProtoP\x01Z4github.com/runnel-io/runnel/proto/mirror/v1;mirrorv1\xa2\x02\x03RMX\xaa\x02\x10Runnel.Mirror.V1\xca\x02\x10Runnel\\Mirror\\V1\xe2\x02\x1cRunnel\\Mirror\\V1\\GPBMetadata\xea\x02\x12Runnel::Mirror::V1b\x06proto3"
 
 var (
@@ -1422,29 +1525,31 @@ func file_mirror_v1_source_proto_rawDescGZIP() []byte {
 	return file_mirror_v1_source_proto_rawDescData
 }
 
-var file_mirror_v1_source_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_mirror_v1_source_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_mirror_v1_source_proto_goTypes = []any{
-	(*IdentifyRequest)(nil),     // 0: runnel.mirror.v1.IdentifyRequest
-	(*IdentifyResponse)(nil),    // 1: runnel.mirror.v1.IdentifyResponse
-	(*ListStreamsRequest)(nil),  // 2: runnel.mirror.v1.ListStreamsRequest
-	(*ListStreamsResponse)(nil), // 3: runnel.mirror.v1.ListStreamsResponse
-	(*DescribeRequest)(nil),     // 4: runnel.mirror.v1.DescribeRequest
-	(*DescribeResponse)(nil),    // 5: runnel.mirror.v1.DescribeResponse
-	(*GetProgressRequest)(nil),  // 6: runnel.mirror.v1.GetProgressRequest
-	(*GetProgressResponse)(nil), // 7: runnel.mirror.v1.GetProgressResponse
-	(*ReadRequest)(nil),         // 8: runnel.mirror.v1.ReadRequest
-	(*ReadStart)(nil),           // 9: runnel.mirror.v1.ReadStart
-	(*ReadResponse)(nil),        // 10: runnel.mirror.v1.ReadResponse
-	(*Expired)(nil),             // 11: runnel.mirror.v1.Expired
-	(*WatchRequest)(nil),        // 12: runnel.mirror.v1.WatchRequest
-	(*Wait)(nil),                // 13: runnel.mirror.v1.Wait
-	(*WatchResponse)(nil),       // 14: runnel.mirror.v1.WatchResponse
-	(*SetWritesRequest)(nil),    // 15: runnel.mirror.v1.SetWritesRequest
-	(*SetWritesResponse)(nil),   // 16: runnel.mirror.v1.SetWritesResponse
-	(*GetStandbyRequest)(nil),   // 17: runnel.mirror.v1.GetStandbyRequest
-	(*GetStandbyResponse)(nil),  // 18: runnel.mirror.v1.GetStandbyResponse
-	(*SetStandbyRequest)(nil),   // 19: runnel.mirror.v1.SetStandbyRequest
-	(*SetStandbyResponse)(nil),  // 20: runnel.mirror.v1.SetStandbyResponse
+	(*IdentifyRequest)(nil),         // 0: runnel.mirror.v1.IdentifyRequest
+	(*IdentifyResponse)(nil),        // 1: runnel.mirror.v1.IdentifyResponse
+	(*ListStreamsRequest)(nil),      // 2: runnel.mirror.v1.ListStreamsRequest
+	(*ListStreamsResponse)(nil),     // 3: runnel.mirror.v1.ListStreamsResponse
+	(*DescribeRequest)(nil),         // 4: runnel.mirror.v1.DescribeRequest
+	(*DescribeResponse)(nil),        // 5: runnel.mirror.v1.DescribeResponse
+	(*GetProgressRequest)(nil),      // 6: runnel.mirror.v1.GetProgressRequest
+	(*GetProgressResponse)(nil),     // 7: runnel.mirror.v1.GetProgressResponse
+	(*ReadRequest)(nil),             // 8: runnel.mirror.v1.ReadRequest
+	(*ReadStart)(nil),               // 9: runnel.mirror.v1.ReadStart
+	(*ReadResponse)(nil),            // 10: runnel.mirror.v1.ReadResponse
+	(*Expired)(nil),                 // 11: runnel.mirror.v1.Expired
+	(*WatchRequest)(nil),            // 12: runnel.mirror.v1.WatchRequest
+	(*Wait)(nil),                    // 13: runnel.mirror.v1.Wait
+	(*WatchResponse)(nil),           // 14: runnel.mirror.v1.WatchResponse
+	(*SetWritesRequest)(nil),        // 15: runnel.mirror.v1.SetWritesRequest
+	(*SetWritesResponse)(nil),       // 16: runnel.mirror.v1.SetWritesResponse
+	(*GetStandbyRequest)(nil),       // 17: runnel.mirror.v1.GetStandbyRequest
+	(*GetStandbyResponse)(nil),      // 18: runnel.mirror.v1.GetStandbyResponse
+	(*SetStandbyRequest)(nil),       // 19: runnel.mirror.v1.SetStandbyRequest
+	(*SetStandbyResponse)(nil),      // 20: runnel.mirror.v1.SetStandbyResponse
+	(*ReportPromotionRequest)(nil),  // 21: runnel.mirror.v1.ReportPromotionRequest
+	(*ReportPromotionResponse)(nil), // 22: runnel.mirror.v1.ReportPromotionResponse
 }
 var file_mirror_v1_source_proto_depIdxs = []int32{
 	9,  // 0: runnel.mirror.v1.ReadRequest.start:type_name -> runnel.mirror.v1.ReadStart
@@ -1459,17 +1564,19 @@ var file_mirror_v1_source_proto_depIdxs = []int32{
 	15, // 9: runnel.mirror.v1.SourceService.SetWrites:input_type -> runnel.mirror.v1.SetWritesRequest
 	17, // 10: runnel.mirror.v1.SourceService.GetStandby:input_type -> runnel.mirror.v1.GetStandbyRequest
 	19, // 11: runnel.mirror.v1.SourceService.SetStandby:input_type -> runnel.mirror.v1.SetStandbyRequest
-	1,  // 12: runnel.mirror.v1.SourceService.Identify:output_type -> runnel.mirror.v1.IdentifyResponse
-	3,  // 13: runnel.mirror.v1.SourceService.ListStreams:output_type -> runnel.mirror.v1.ListStreamsResponse
-	5,  // 14: runnel.mirror.v1.SourceService.Describe:output_type -> runnel.mirror.v1.DescribeResponse
-	7,  // 15: runnel.mirror.v1.SourceService.GetProgress:output_type -> runnel.mirror.v1.GetProgressResponse
-	10, // 16: runnel.mirror.v1.SourceService.Read:output_type -> runnel.mirror.v1.ReadResponse
-	14, // 17: runnel.mirror.v1.SourceService.Watch:output_type -> runnel.mirror.v1.WatchResponse
-	16, // 18: runnel.mirror.v1.SourceService.SetWrites:output_type -> runnel.mirror.v1.SetWritesResponse
-	18, // 19: runnel.mirror.v1.SourceService.GetStandby:output_type -> runnel.mirror.v1.GetStandbyResponse
-	20, // 20: runnel.mirror.v1.SourceService.SetStandby:output_type -> runnel.mirror.v1.SetStandbyResponse
-	12, // [12:21] is the sub-list for method output_type
-	3,  // [3:12] is the sub-list for method input_type
+	21, // 12: runnel.mirror.v1.SourceService.ReportPromotion:input_type -> runnel.mirror.v1.ReportPromotionRequest
+	1,  // 13: runnel.mirror.v1.SourceService.Identify:output_type -> runnel.mirror.v1.IdentifyResponse
+	3,  // 14: runnel.mirror.v1.SourceService.ListStreams:output_type -> runnel.mirror.v1.ListStreamsResponse
+	5,  // 15: runnel.mirror.v1.SourceService.Describe:output_type -> runnel.mirror.v1.DescribeResponse
+	7,  // 16: runnel.mirror.v1.SourceService.GetProgress:output_type -> runnel.mirror.v1.GetProgressResponse
+	10, // 17: runnel.mirror.v1.SourceService.Read:output_type -> runnel.mirror.v1.ReadResponse
+	14, // 18: runnel.mirror.v1.SourceService.Watch:output_type -> runnel.mirror.v1.WatchResponse
+	16, // 19: runnel.mirror.v1.SourceService.SetWrites:output_type -> runnel.mirror.v1.SetWritesResponse
+	18, // 20: runnel.mirror.v1.SourceService.GetStandby:output_type -> runnel.mirror.v1.GetStandbyResponse
+	20, // 21: runnel.mirror.v1.SourceService.SetStandby:output_type -> runnel.mirror.v1.SetStandbyResponse
+	22, // 22: runnel.mirror.v1.SourceService.ReportPromotion:output_type -> runnel.mirror.v1.ReportPromotionResponse
+	13, // [13:23] is the sub-list for method output_type
+	3,  // [3:13] is the sub-list for method input_type
 	3,  // [3:3] is the sub-list for extension type_name
 	3,  // [3:3] is the sub-list for extension extendee
 	0,  // [0:3] is the sub-list for field type_name
@@ -1486,7 +1593,7 @@ func file_mirror_v1_source_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_mirror_v1_source_proto_rawDesc), len(file_mirror_v1_source_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

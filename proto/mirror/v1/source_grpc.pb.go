@@ -21,15 +21,16 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	SourceService_Identify_FullMethodName    = "/runnel.mirror.v1.SourceService/Identify"
-	SourceService_ListStreams_FullMethodName = "/runnel.mirror.v1.SourceService/ListStreams"
-	SourceService_Describe_FullMethodName    = "/runnel.mirror.v1.SourceService/Describe"
-	SourceService_GetProgress_FullMethodName = "/runnel.mirror.v1.SourceService/GetProgress"
-	SourceService_Read_FullMethodName        = "/runnel.mirror.v1.SourceService/Read"
-	SourceService_Watch_FullMethodName       = "/runnel.mirror.v1.SourceService/Watch"
-	SourceService_SetWrites_FullMethodName   = "/runnel.mirror.v1.SourceService/SetWrites"
-	SourceService_GetStandby_FullMethodName  = "/runnel.mirror.v1.SourceService/GetStandby"
-	SourceService_SetStandby_FullMethodName  = "/runnel.mirror.v1.SourceService/SetStandby"
+	SourceService_Identify_FullMethodName        = "/runnel.mirror.v1.SourceService/Identify"
+	SourceService_ListStreams_FullMethodName     = "/runnel.mirror.v1.SourceService/ListStreams"
+	SourceService_Describe_FullMethodName        = "/runnel.mirror.v1.SourceService/Describe"
+	SourceService_GetProgress_FullMethodName     = "/runnel.mirror.v1.SourceService/GetProgress"
+	SourceService_Read_FullMethodName            = "/runnel.mirror.v1.SourceService/Read"
+	SourceService_Watch_FullMethodName           = "/runnel.mirror.v1.SourceService/Watch"
+	SourceService_SetWrites_FullMethodName       = "/runnel.mirror.v1.SourceService/SetWrites"
+	SourceService_GetStandby_FullMethodName      = "/runnel.mirror.v1.SourceService/GetStandby"
+	SourceService_SetStandby_FullMethodName      = "/runnel.mirror.v1.SourceService/SetStandby"
+	SourceService_ReportPromotion_FullMethodName = "/runnel.mirror.v1.SourceService/ReportPromotion"
 )
 
 // SourceServiceClient is the client API for SourceService service.
@@ -56,6 +57,9 @@ type SourceServiceClient interface {
 	// SetStandby stops or resumes the queues, triggers and delivery streams of a stream. It must follow
 	// a SetWrites with the same value.
 	SetStandby(ctx context.Context, in *SetStandbyRequest, opts ...grpc.CallOption) (*SetStandbyResponse, error)
+	// ReportPromotion says that a copy of a stream accepts puts in another cluster. The node raises an alarm for
+	// a minute, while the stream accepts puts too. It stores nothing.
+	ReportPromotion(ctx context.Context, in *ReportPromotionRequest, opts ...grpc.CallOption) (*ReportPromotionResponse, error)
 }
 
 type sourceServiceClient struct {
@@ -162,6 +166,16 @@ func (c *sourceServiceClient) SetStandby(ctx context.Context, in *SetStandbyRequ
 	return out, nil
 }
 
+func (c *sourceServiceClient) ReportPromotion(ctx context.Context, in *ReportPromotionRequest, opts ...grpc.CallOption) (*ReportPromotionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReportPromotionResponse)
+	err := c.cc.Invoke(ctx, SourceService_ReportPromotion_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // SourceServiceServer is the server API for SourceService service.
 // All implementations must embed UnimplementedSourceServiceServer
 // for forward compatibility.
@@ -186,6 +200,9 @@ type SourceServiceServer interface {
 	// SetStandby stops or resumes the queues, triggers and delivery streams of a stream. It must follow
 	// a SetWrites with the same value.
 	SetStandby(context.Context, *SetStandbyRequest) (*SetStandbyResponse, error)
+	// ReportPromotion says that a copy of a stream accepts puts in another cluster. The node raises an alarm for
+	// a minute, while the stream accepts puts too. It stores nothing.
+	ReportPromotion(context.Context, *ReportPromotionRequest) (*ReportPromotionResponse, error)
 	mustEmbedUnimplementedSourceServiceServer()
 }
 
@@ -222,6 +239,9 @@ func (UnimplementedSourceServiceServer) GetStandby(context.Context, *GetStandbyR
 }
 func (UnimplementedSourceServiceServer) SetStandby(context.Context, *SetStandbyRequest) (*SetStandbyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetStandby not implemented")
+}
+func (UnimplementedSourceServiceServer) ReportPromotion(context.Context, *ReportPromotionRequest) (*ReportPromotionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReportPromotion not implemented")
 }
 func (UnimplementedSourceServiceServer) mustEmbedUnimplementedSourceServiceServer() {}
 func (UnimplementedSourceServiceServer) testEmbeddedByValue()                       {}
@@ -384,6 +404,24 @@ func _SourceService_SetStandby_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _SourceService_ReportPromotion_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReportPromotionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SourceServiceServer).ReportPromotion(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SourceService_ReportPromotion_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SourceServiceServer).ReportPromotion(ctx, req.(*ReportPromotionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // SourceService_ServiceDesc is the grpc.ServiceDesc for SourceService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -418,6 +456,10 @@ var SourceService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SetStandby",
 			Handler:    _SourceService_SetStandby_Handler,
+		},
+		{
+			MethodName: "ReportPromotion",
+			Handler:    _SourceService_ReportPromotion_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

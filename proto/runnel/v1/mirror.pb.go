@@ -33,6 +33,8 @@ const (
 	MirrorState_MIRROR_STATE_PROMOTING MirrorState = 4
 	MirrorState_MIRROR_STATE_ABORTING  MirrorState = 5
 	MirrorState_MIRROR_STATE_PROMOTED  MirrorState = 6
+	// Only for a stream.
+	MirrorState_MIRROR_STATE_DROPPED MirrorState = 7
 )
 
 // Enum value maps for MirrorState.
@@ -45,6 +47,7 @@ var (
 		4: "MIRROR_STATE_PROMOTING",
 		5: "MIRROR_STATE_ABORTING",
 		6: "MIRROR_STATE_PROMOTED",
+		7: "MIRROR_STATE_DROPPED",
 	}
 	MirrorState_value = map[string]int32{
 		"MIRROR_STATE_UNSPECIFIED": 0,
@@ -54,6 +57,7 @@ var (
 		"MIRROR_STATE_PROMOTING":   4,
 		"MIRROR_STATE_ABORTING":    5,
 		"MIRROR_STATE_PROMOTED":    6,
+		"MIRROR_STATE_DROPPED":     7,
 	}
 )
 
@@ -139,7 +143,7 @@ func (x CheckMirrorResponse_Result) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use CheckMirrorResponse_Result.Descriptor instead.
 func (CheckMirrorResponse_Result) EnumDescriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{13, 0}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{14, 0}
 }
 
 // MirrorSpec is what an operator chooses. It holds no credentials.
@@ -319,7 +323,9 @@ type Mirror struct {
 	NotMirrored []*MirrorItem       `protobuf:"bytes,12,rep,name=not_mirrored,json=notMirrored,proto3" json:"not_mirrored,omitempty"`
 	LeaseTables []*MirrorLeaseTable `protobuf:"bytes,13,rep,name=lease_tables,json=leaseTables,proto3" json:"lease_tables,omitempty"`
 	// Unset before a promotion.
-	Promotion     *MirrorPromotion `protobuf:"bytes,14,opt,name=promotion,proto3" json:"promotion,omitempty"`
+	Promotion *MirrorPromotion `protobuf:"bytes,14,opt,name=promotion,proto3" json:"promotion,omitempty"`
+	// Risks that do not keep the mirror from working.
+	Warnings      []string `protobuf:"bytes,15,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -452,6 +458,13 @@ func (x *Mirror) GetPromotion() *MirrorPromotion {
 	return nil
 }
 
+func (x *Mirror) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
 // MirrorProgress describes a shard, or sums up several.
 type MirrorProgress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -557,8 +570,12 @@ type MirrorStream struct {
 	Shards []*MirrorShard `protobuf:"bytes,6,rep,name=shards,proto3" json:"shards,omitempty"`
 	Gaps   []*MirrorGap   `protobuf:"bytes,7,rep,name=gaps,proto3" json:"gaps,omitempty"`
 	// Consumer groups, queues, triggers, delivery streams and settings.
-	Mirrored      []*MirrorItem `protobuf:"bytes,8,rep,name=mirrored,proto3" json:"mirrored,omitempty"`
-	NotMirrored   []*MirrorItem `protobuf:"bytes,9,rep,name=not_mirrored,json=notMirrored,proto3" json:"not_mirrored,omitempty"`
+	Mirrored    []*MirrorItem `protobuf:"bytes,8,rep,name=mirrored,proto3" json:"mirrored,omitempty"`
+	NotMirrored []*MirrorItem `protobuf:"bytes,9,rep,name=not_mirrored,json=notMirrored,proto3" json:"not_mirrored,omitempty"`
+	// Set once the stream has been promoted alone.
+	Promotion *MirrorPromotion `protobuf:"bytes,10,opt,name=promotion,proto3" json:"promotion,omitempty"`
+	// What an operator should know about a promoted or dropped stream.
+	Note          string `protobuf:"bytes,11,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -654,6 +671,20 @@ func (x *MirrorStream) GetNotMirrored() []*MirrorItem {
 		return x.NotMirrored
 	}
 	return nil
+}
+
+func (x *MirrorStream) GetPromotion() *MirrorPromotion {
+	if x != nil {
+		return x.Promotion
+	}
+	return nil
+}
+
+func (x *MirrorStream) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
 }
 
 // MirrorShard is one shard of a copy.
@@ -1022,7 +1053,9 @@ type MirrorPromotion struct {
 	StartedMs  int64                  `protobuf:"varint,2,opt,name=started_ms,json=startedMs,proto3" json:"started_ms,omitempty"`
 	FinishedMs int64                  `protobuf:"varint,3,opt,name=finished_ms,json=finishedMs,proto3" json:"finished_ms,omitempty"`
 	// What it is waiting for, as a sentence for the operator.
-	WaitingFor    string `protobuf:"bytes,4,opt,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"`
+	WaitingFor string `protobuf:"bytes,4,opt,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"`
+	// The streams that it covers. Empty for the whole mirror.
+	Streams       []string `protobuf:"bytes,5,rep,name=streams,proto3" json:"streams,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1085,6 +1118,102 @@ func (x *MirrorPromotion) GetWaitingFor() string {
 	return ""
 }
 
+func (x *MirrorPromotion) GetStreams() []string {
+	if x != nil {
+		return x.Streams
+	}
+	return nil
+}
+
+// MirrorWatch is a promoted stream whose former source is watched for writes.
+type MirrorWatch struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The mirror that promoted the stream. It may have been deleted.
+	Mirror string `protobuf:"bytes,1,opt,name=mirror,proto3" json:"mirror,omitempty"`
+	From   string `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
+	// The name at the source, and the full name in this cluster.
+	Stream    string `protobuf:"bytes,3,opt,name=stream,proto3" json:"stream,omitempty"`
+	LocalName string `protobuf:"bytes,4,opt,name=local_name,json=localName,proto3" json:"local_name,omitempty"`
+	// Since when both sides are known to be writable, or 0.
+	BothWritableMs int64 `protobuf:"varint,5,opt,name=both_writable_ms,json=bothWritableMs,proto3" json:"both_writable_ms,omitempty"`
+	// Why the source cannot be checked.
+	Problem       string `protobuf:"bytes,6,opt,name=problem,proto3" json:"problem,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MirrorWatch) Reset() {
+	*x = MirrorWatch{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MirrorWatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MirrorWatch) ProtoMessage() {}
+
+func (x *MirrorWatch) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MirrorWatch.ProtoReflect.Descriptor instead.
+func (*MirrorWatch) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *MirrorWatch) GetMirror() string {
+	if x != nil {
+		return x.Mirror
+	}
+	return ""
+}
+
+func (x *MirrorWatch) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *MirrorWatch) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
+}
+
+func (x *MirrorWatch) GetLocalName() string {
+	if x != nil {
+		return x.LocalName
+	}
+	return ""
+}
+
+func (x *MirrorWatch) GetBothWritableMs() int64 {
+	if x != nil {
+		return x.BothWritableMs
+	}
+	return 0
+}
+
+func (x *MirrorWatch) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
 type CreateMirrorRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 64 letters, digits, "_", "." or "-".
@@ -1096,7 +1225,7 @@ type CreateMirrorRequest struct {
 
 func (x *CreateMirrorRequest) Reset() {
 	*x = CreateMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[10]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1108,7 +1237,7 @@ func (x *CreateMirrorRequest) String() string {
 func (*CreateMirrorRequest) ProtoMessage() {}
 
 func (x *CreateMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[10]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1121,7 +1250,7 @@ func (x *CreateMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMirrorRequest.ProtoReflect.Descriptor instead.
 func (*CreateMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{10}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CreateMirrorRequest) GetName() string {
@@ -1148,7 +1277,7 @@ type CreateMirrorResponse struct {
 
 func (x *CreateMirrorResponse) Reset() {
 	*x = CreateMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[11]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1160,7 +1289,7 @@ func (x *CreateMirrorResponse) String() string {
 func (*CreateMirrorResponse) ProtoMessage() {}
 
 func (x *CreateMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[11]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1173,7 +1302,7 @@ func (x *CreateMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMirrorResponse.ProtoReflect.Descriptor instead.
 func (*CreateMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{11}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CreateMirrorResponse) GetMirror() *Mirror {
@@ -1199,7 +1328,7 @@ type CheckMirrorRequest struct {
 
 func (x *CheckMirrorRequest) Reset() {
 	*x = CheckMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[12]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +1340,7 @@ func (x *CheckMirrorRequest) String() string {
 func (*CheckMirrorRequest) ProtoMessage() {}
 
 func (x *CheckMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[12]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +1353,7 @@ func (x *CheckMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckMirrorRequest.ProtoReflect.Descriptor instead.
 func (*CheckMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{12}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CheckMirrorRequest) GetSpec() *MirrorSpec {
@@ -1251,7 +1380,7 @@ type CheckMirrorResponse struct {
 
 func (x *CheckMirrorResponse) Reset() {
 	*x = CheckMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[13]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1263,7 +1392,7 @@ func (x *CheckMirrorResponse) String() string {
 func (*CheckMirrorResponse) ProtoMessage() {}
 
 func (x *CheckMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[13]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1276,7 +1405,7 @@ func (x *CheckMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckMirrorResponse.ProtoReflect.Descriptor instead.
 func (*CheckMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{13}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CheckMirrorResponse) GetCheck() string {
@@ -1334,7 +1463,7 @@ type GetMirrorRequest struct {
 
 func (x *GetMirrorRequest) Reset() {
 	*x = GetMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[14]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1346,7 +1475,7 @@ func (x *GetMirrorRequest) String() string {
 func (*GetMirrorRequest) ProtoMessage() {}
 
 func (x *GetMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[14]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1359,7 +1488,7 @@ func (x *GetMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetMirrorRequest.ProtoReflect.Descriptor instead.
 func (*GetMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{14}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *GetMirrorRequest) GetName() string {
@@ -1392,7 +1521,7 @@ type GetMirrorResponse struct {
 
 func (x *GetMirrorResponse) Reset() {
 	*x = GetMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[15]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1404,7 +1533,7 @@ func (x *GetMirrorResponse) String() string {
 func (*GetMirrorResponse) ProtoMessage() {}
 
 func (x *GetMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[15]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1417,7 +1546,7 @@ func (x *GetMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetMirrorResponse.ProtoReflect.Descriptor instead.
 func (*GetMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{15}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *GetMirrorResponse) GetMirror() *Mirror {
@@ -1435,7 +1564,7 @@ type ListMirrorsRequest struct {
 
 func (x *ListMirrorsRequest) Reset() {
 	*x = ListMirrorsRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[16]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1576,7 @@ func (x *ListMirrorsRequest) String() string {
 func (*ListMirrorsRequest) ProtoMessage() {}
 
 func (x *ListMirrorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[16]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1589,7 @@ func (x *ListMirrorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMirrorsRequest.ProtoReflect.Descriptor instead.
 func (*ListMirrorsRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{16}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{17}
 }
 
 type ListMirrorsResponse struct {
@@ -1472,7 +1601,7 @@ type ListMirrorsResponse struct {
 
 func (x *ListMirrorsResponse) Reset() {
 	*x = ListMirrorsResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[17]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1484,7 +1613,7 @@ func (x *ListMirrorsResponse) String() string {
 func (*ListMirrorsResponse) ProtoMessage() {}
 
 func (x *ListMirrorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[17]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1497,7 +1626,7 @@ func (x *ListMirrorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMirrorsResponse.ProtoReflect.Descriptor instead.
 func (*ListMirrorsResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{17}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListMirrorsResponse) GetMirrors() []*Mirror {
@@ -1524,7 +1653,7 @@ type UpdateMirrorRequest struct {
 
 func (x *UpdateMirrorRequest) Reset() {
 	*x = UpdateMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[18]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1536,7 +1665,7 @@ func (x *UpdateMirrorRequest) String() string {
 func (*UpdateMirrorRequest) ProtoMessage() {}
 
 func (x *UpdateMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[18]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1549,7 +1678,7 @@ func (x *UpdateMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMirrorRequest.ProtoReflect.Descriptor instead.
 func (*UpdateMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{18}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UpdateMirrorRequest) GetName() string {
@@ -1603,13 +1732,14 @@ func (x *UpdateMirrorRequest) GetFrom() string {
 
 type UpdateMirrorResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Warnings      []string               `protobuf:"bytes,1,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateMirrorResponse) Reset() {
 	*x = UpdateMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[19]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1621,7 +1751,7 @@ func (x *UpdateMirrorResponse) String() string {
 func (*UpdateMirrorResponse) ProtoMessage() {}
 
 func (x *UpdateMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[19]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1634,7 +1764,14 @@ func (x *UpdateMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMirrorResponse.ProtoReflect.Descriptor instead.
 func (*UpdateMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{19}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *UpdateMirrorResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 type PauseMirrorRequest struct {
@@ -1646,7 +1783,7 @@ type PauseMirrorRequest struct {
 
 func (x *PauseMirrorRequest) Reset() {
 	*x = PauseMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[20]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1658,7 +1795,7 @@ func (x *PauseMirrorRequest) String() string {
 func (*PauseMirrorRequest) ProtoMessage() {}
 
 func (x *PauseMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[20]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1671,7 +1808,7 @@ func (x *PauseMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseMirrorRequest.ProtoReflect.Descriptor instead.
 func (*PauseMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{20}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PauseMirrorRequest) GetName() string {
@@ -1689,7 +1826,7 @@ type PauseMirrorResponse struct {
 
 func (x *PauseMirrorResponse) Reset() {
 	*x = PauseMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[21]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1701,7 +1838,7 @@ func (x *PauseMirrorResponse) String() string {
 func (*PauseMirrorResponse) ProtoMessage() {}
 
 func (x *PauseMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[21]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1714,7 +1851,7 @@ func (x *PauseMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseMirrorResponse.ProtoReflect.Descriptor instead.
 func (*PauseMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{21}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{22}
 }
 
 type ResumeMirrorRequest struct {
@@ -1726,7 +1863,7 @@ type ResumeMirrorRequest struct {
 
 func (x *ResumeMirrorRequest) Reset() {
 	*x = ResumeMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[22]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1738,7 +1875,7 @@ func (x *ResumeMirrorRequest) String() string {
 func (*ResumeMirrorRequest) ProtoMessage() {}
 
 func (x *ResumeMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[22]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1751,7 +1888,7 @@ func (x *ResumeMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeMirrorRequest.ProtoReflect.Descriptor instead.
 func (*ResumeMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{22}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ResumeMirrorRequest) GetName() string {
@@ -1769,7 +1906,7 @@ type ResumeMirrorResponse struct {
 
 func (x *ResumeMirrorResponse) Reset() {
 	*x = ResumeMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[23]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1781,7 +1918,7 @@ func (x *ResumeMirrorResponse) String() string {
 func (*ResumeMirrorResponse) ProtoMessage() {}
 
 func (x *ResumeMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[23]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1794,7 +1931,7 @@ func (x *ResumeMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeMirrorResponse.ProtoReflect.Descriptor instead.
 func (*ResumeMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{23}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{24}
 }
 
 type DeleteMirrorRequest struct {
@@ -1806,7 +1943,7 @@ type DeleteMirrorRequest struct {
 
 func (x *DeleteMirrorRequest) Reset() {
 	*x = DeleteMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[24]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1818,7 +1955,7 @@ func (x *DeleteMirrorRequest) String() string {
 func (*DeleteMirrorRequest) ProtoMessage() {}
 
 func (x *DeleteMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[24]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1831,7 +1968,7 @@ func (x *DeleteMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMirrorRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{24}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeleteMirrorRequest) GetName() string {
@@ -1844,14 +1981,16 @@ func (x *DeleteMirrorRequest) GetName() string {
 type DeleteMirrorResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What could not be cleaned up at the source.
-	Warnings      []string `protobuf:"bytes,1,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []string `protobuf:"bytes,1,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The number of promoted streams whose sources are still watched.
+	Watches       uint32 `protobuf:"varint,2,opt,name=watches,proto3" json:"watches,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeleteMirrorResponse) Reset() {
 	*x = DeleteMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[25]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1863,7 +2002,7 @@ func (x *DeleteMirrorResponse) String() string {
 func (*DeleteMirrorResponse) ProtoMessage() {}
 
 func (x *DeleteMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[25]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1876,7 +2015,7 @@ func (x *DeleteMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMirrorResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{25}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DeleteMirrorResponse) GetWarnings() []string {
@@ -1884,6 +2023,13 @@ func (x *DeleteMirrorResponse) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *DeleteMirrorResponse) GetWatches() uint32 {
+	if x != nil {
+		return x.Watches
+	}
+	return 0
 }
 
 type AcknowledgeMirrorGapsRequest struct {
@@ -1895,7 +2041,7 @@ type AcknowledgeMirrorGapsRequest struct {
 
 func (x *AcknowledgeMirrorGapsRequest) Reset() {
 	*x = AcknowledgeMirrorGapsRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[26]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1907,7 +2053,7 @@ func (x *AcknowledgeMirrorGapsRequest) String() string {
 func (*AcknowledgeMirrorGapsRequest) ProtoMessage() {}
 
 func (x *AcknowledgeMirrorGapsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[26]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1920,7 +2066,7 @@ func (x *AcknowledgeMirrorGapsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeMirrorGapsRequest.ProtoReflect.Descriptor instead.
 func (*AcknowledgeMirrorGapsRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{26}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AcknowledgeMirrorGapsRequest) GetName() string {
@@ -1939,7 +2085,7 @@ type AcknowledgeMirrorGapsResponse struct {
 
 func (x *AcknowledgeMirrorGapsResponse) Reset() {
 	*x = AcknowledgeMirrorGapsResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[27]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1951,7 +2097,7 @@ func (x *AcknowledgeMirrorGapsResponse) String() string {
 func (*AcknowledgeMirrorGapsResponse) ProtoMessage() {}
 
 func (x *AcknowledgeMirrorGapsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[27]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1964,7 +2110,7 @@ func (x *AcknowledgeMirrorGapsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeMirrorGapsResponse.ProtoReflect.Descriptor instead.
 func (*AcknowledgeMirrorGapsResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{27}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AcknowledgeMirrorGapsResponse) GetGaps() uint32 {
@@ -1985,7 +2131,7 @@ type VerifyMirrorRequest struct {
 
 func (x *VerifyMirrorRequest) Reset() {
 	*x = VerifyMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[28]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1997,7 +2143,7 @@ func (x *VerifyMirrorRequest) String() string {
 func (*VerifyMirrorRequest) ProtoMessage() {}
 
 func (x *VerifyMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[28]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2010,7 +2156,7 @@ func (x *VerifyMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyMirrorRequest.ProtoReflect.Descriptor instead.
 func (*VerifyMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{28}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *VerifyMirrorRequest) GetName() string {
@@ -2051,7 +2197,7 @@ type VerifyMirrorResponse struct {
 
 func (x *VerifyMirrorResponse) Reset() {
 	*x = VerifyMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[29]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2063,7 +2209,7 @@ func (x *VerifyMirrorResponse) String() string {
 func (*VerifyMirrorResponse) ProtoMessage() {}
 
 func (x *VerifyMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[29]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2076,7 +2222,7 @@ func (x *VerifyMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyMirrorResponse.ProtoReflect.Descriptor instead.
 func (*VerifyMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{29}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *VerifyMirrorResponse) GetStream() string {
@@ -2162,7 +2308,7 @@ type PromoteMirrorRequest struct {
 
 func (x *PromoteMirrorRequest) Reset() {
 	*x = PromoteMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[30]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2174,7 +2320,7 @@ func (x *PromoteMirrorRequest) String() string {
 func (*PromoteMirrorRequest) ProtoMessage() {}
 
 func (x *PromoteMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[30]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2187,7 +2333,7 @@ func (x *PromoteMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMirrorRequest.ProtoReflect.Descriptor instead.
 func (*PromoteMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{30}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PromoteMirrorRequest) GetName() string {
@@ -2219,7 +2365,7 @@ type PromoteMirrorResponse struct {
 
 func (x *PromoteMirrorResponse) Reset() {
 	*x = PromoteMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[31]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2231,7 +2377,7 @@ func (x *PromoteMirrorResponse) String() string {
 func (*PromoteMirrorResponse) ProtoMessage() {}
 
 func (x *PromoteMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[31]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2244,7 +2390,7 @@ func (x *PromoteMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMirrorResponse.ProtoReflect.Descriptor instead.
 func (*PromoteMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{31}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{32}
 }
 
 type AbortMirrorPromotionRequest struct {
@@ -2256,7 +2402,7 @@ type AbortMirrorPromotionRequest struct {
 
 func (x *AbortMirrorPromotionRequest) Reset() {
 	*x = AbortMirrorPromotionRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[32]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2268,7 +2414,7 @@ func (x *AbortMirrorPromotionRequest) String() string {
 func (*AbortMirrorPromotionRequest) ProtoMessage() {}
 
 func (x *AbortMirrorPromotionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[32]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2281,7 +2427,7 @@ func (x *AbortMirrorPromotionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortMirrorPromotionRequest.ProtoReflect.Descriptor instead.
 func (*AbortMirrorPromotionRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{32}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AbortMirrorPromotionRequest) GetName() string {
@@ -2299,7 +2445,7 @@ type AbortMirrorPromotionResponse struct {
 
 func (x *AbortMirrorPromotionResponse) Reset() {
 	*x = AbortMirrorPromotionResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[33]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2311,7 +2457,7 @@ func (x *AbortMirrorPromotionResponse) String() string {
 func (*AbortMirrorPromotionResponse) ProtoMessage() {}
 
 func (x *AbortMirrorPromotionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[33]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2324,7 +2470,573 @@ func (x *AbortMirrorPromotionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortMirrorPromotionResponse.ProtoReflect.Descriptor instead.
 func (*AbortMirrorPromotionResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{33}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{34}
+}
+
+type PromoteMirrorStreamsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Names at the source, not patterns.
+	Streams []string `protobuf:"bytes,2,rep,name=streams,proto3" json:"streams,omitempty"`
+	// As in PromoteMirrorRequest.
+	Force         bool  `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
+	QuietMs       int64 `protobuf:"varint,4,opt,name=quiet_ms,json=quietMs,proto3" json:"quiet_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PromoteMirrorStreamsRequest) Reset() {
+	*x = PromoteMirrorStreamsRequest{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PromoteMirrorStreamsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PromoteMirrorStreamsRequest) ProtoMessage() {}
+
+func (x *PromoteMirrorStreamsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PromoteMirrorStreamsRequest.ProtoReflect.Descriptor instead.
+func (*PromoteMirrorStreamsRequest) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *PromoteMirrorStreamsRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *PromoteMirrorStreamsRequest) GetStreams() []string {
+	if x != nil {
+		return x.Streams
+	}
+	return nil
+}
+
+func (x *PromoteMirrorStreamsRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
+func (x *PromoteMirrorStreamsRequest) GetQuietMs() int64 {
+	if x != nil {
+		return x.QuietMs
+	}
+	return 0
+}
+
+type PromoteMirrorStreamsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PromoteMirrorStreamsResponse) Reset() {
+	*x = PromoteMirrorStreamsResponse{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PromoteMirrorStreamsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PromoteMirrorStreamsResponse) ProtoMessage() {}
+
+func (x *PromoteMirrorStreamsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PromoteMirrorStreamsResponse.ProtoReflect.Descriptor instead.
+func (*PromoteMirrorStreamsResponse) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{36}
+}
+
+type AbortMirrorStreamsPromotionRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Streams       []string               `protobuf:"bytes,2,rep,name=streams,proto3" json:"streams,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AbortMirrorStreamsPromotionRequest) Reset() {
+	*x = AbortMirrorStreamsPromotionRequest{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AbortMirrorStreamsPromotionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AbortMirrorStreamsPromotionRequest) ProtoMessage() {}
+
+func (x *AbortMirrorStreamsPromotionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AbortMirrorStreamsPromotionRequest.ProtoReflect.Descriptor instead.
+func (*AbortMirrorStreamsPromotionRequest) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *AbortMirrorStreamsPromotionRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AbortMirrorStreamsPromotionRequest) GetStreams() []string {
+	if x != nil {
+		return x.Streams
+	}
+	return nil
+}
+
+type AbortMirrorStreamsPromotionResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AbortMirrorStreamsPromotionResponse) Reset() {
+	*x = AbortMirrorStreamsPromotionResponse{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AbortMirrorStreamsPromotionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AbortMirrorStreamsPromotionResponse) ProtoMessage() {}
+
+func (x *AbortMirrorStreamsPromotionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AbortMirrorStreamsPromotionResponse.ProtoReflect.Descriptor instead.
+func (*AbortMirrorStreamsPromotionResponse) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{38}
+}
+
+type DropMirrorStreamsRequest struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Streams []string               `protobuf:"bytes,2,rep,name=streams,proto3" json:"streams,omitempty"`
+	// Consent to delete the copies, with their mirrored consumers. Without it, a stream must have no copy.
+	DeleteCopies  bool `protobuf:"varint,3,opt,name=delete_copies,json=deleteCopies,proto3" json:"delete_copies,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DropMirrorStreamsRequest) Reset() {
+	*x = DropMirrorStreamsRequest{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DropMirrorStreamsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DropMirrorStreamsRequest) ProtoMessage() {}
+
+func (x *DropMirrorStreamsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DropMirrorStreamsRequest.ProtoReflect.Descriptor instead.
+func (*DropMirrorStreamsRequest) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *DropMirrorStreamsRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DropMirrorStreamsRequest) GetStreams() []string {
+	if x != nil {
+		return x.Streams
+	}
+	return nil
+}
+
+func (x *DropMirrorStreamsRequest) GetDeleteCopies() bool {
+	if x != nil {
+		return x.DeleteCopies
+	}
+	return false
+}
+
+type DropMirrorStreamsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What could not be cleaned up at the source.
+	Warnings      []string `protobuf:"bytes,1,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DropMirrorStreamsResponse) Reset() {
+	*x = DropMirrorStreamsResponse{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DropMirrorStreamsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DropMirrorStreamsResponse) ProtoMessage() {}
+
+func (x *DropMirrorStreamsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DropMirrorStreamsResponse.ProtoReflect.Descriptor instead.
+func (*DropMirrorStreamsResponse) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *DropMirrorStreamsResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+type ResumeMirrorStreamsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Streams       []string               `protobuf:"bytes,2,rep,name=streams,proto3" json:"streams,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeMirrorStreamsRequest) Reset() {
+	*x = ResumeMirrorStreamsRequest{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeMirrorStreamsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeMirrorStreamsRequest) ProtoMessage() {}
+
+func (x *ResumeMirrorStreamsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeMirrorStreamsRequest.ProtoReflect.Descriptor instead.
+func (*ResumeMirrorStreamsRequest) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *ResumeMirrorStreamsRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ResumeMirrorStreamsRequest) GetStreams() []string {
+	if x != nil {
+		return x.Streams
+	}
+	return nil
+}
+
+type ResumeMirrorStreamsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeMirrorStreamsResponse) Reset() {
+	*x = ResumeMirrorStreamsResponse{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeMirrorStreamsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeMirrorStreamsResponse) ProtoMessage() {}
+
+func (x *ResumeMirrorStreamsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeMirrorStreamsResponse.ProtoReflect.Descriptor instead.
+func (*ResumeMirrorStreamsResponse) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{42}
+}
+
+type ListMirrorWatchesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListMirrorWatchesRequest) Reset() {
+	*x = ListMirrorWatchesRequest{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListMirrorWatchesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListMirrorWatchesRequest) ProtoMessage() {}
+
+func (x *ListMirrorWatchesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListMirrorWatchesRequest.ProtoReflect.Descriptor instead.
+func (*ListMirrorWatchesRequest) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{43}
+}
+
+type ListMirrorWatchesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Watches       []*MirrorWatch         `protobuf:"bytes,1,rep,name=watches,proto3" json:"watches,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListMirrorWatchesResponse) Reset() {
+	*x = ListMirrorWatchesResponse{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListMirrorWatchesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListMirrorWatchesResponse) ProtoMessage() {}
+
+func (x *ListMirrorWatchesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListMirrorWatchesResponse.ProtoReflect.Descriptor instead.
+func (*ListMirrorWatchesResponse) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *ListMirrorWatchesResponse) GetWatches() []*MirrorWatch {
+	if x != nil {
+		return x.Watches
+	}
+	return nil
+}
+
+type DeleteMirrorWatchesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The mirror that promoted the streams.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Empty for all its streams.
+	Streams       []string `protobuf:"bytes,2,rep,name=streams,proto3" json:"streams,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteMirrorWatchesRequest) Reset() {
+	*x = DeleteMirrorWatchesRequest{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteMirrorWatchesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteMirrorWatchesRequest) ProtoMessage() {}
+
+func (x *DeleteMirrorWatchesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteMirrorWatchesRequest.ProtoReflect.Descriptor instead.
+func (*DeleteMirrorWatchesRequest) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *DeleteMirrorWatchesRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DeleteMirrorWatchesRequest) GetStreams() []string {
+	if x != nil {
+		return x.Streams
+	}
+	return nil
+}
+
+type DeleteMirrorWatchesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Watches       uint32                 `protobuf:"varint,1,opt,name=watches,proto3" json:"watches,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteMirrorWatchesResponse) Reset() {
+	*x = DeleteMirrorWatchesResponse{}
+	mi := &file_runnel_v1_mirror_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteMirrorWatchesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteMirrorWatchesResponse) ProtoMessage() {}
+
+func (x *DeleteMirrorWatchesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_runnel_v1_mirror_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteMirrorWatchesResponse.ProtoReflect.Descriptor instead.
+func (*DeleteMirrorWatchesResponse) Descriptor() ([]byte, []int) {
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *DeleteMirrorWatchesResponse) GetWatches() uint32 {
+	if x != nil {
+		return x.Watches
+	}
+	return 0
 }
 
 type AllowStreamWritesRequest struct {
@@ -2337,7 +3049,7 @@ type AllowStreamWritesRequest struct {
 
 func (x *AllowStreamWritesRequest) Reset() {
 	*x = AllowStreamWritesRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[34]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +3061,7 @@ func (x *AllowStreamWritesRequest) String() string {
 func (*AllowStreamWritesRequest) ProtoMessage() {}
 
 func (x *AllowStreamWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[34]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +3074,7 @@ func (x *AllowStreamWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowStreamWritesRequest.ProtoReflect.Descriptor instead.
 func (*AllowStreamWritesRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{34}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *AllowStreamWritesRequest) GetStream() string {
@@ -2380,7 +3092,7 @@ type AllowStreamWritesResponse struct {
 
 func (x *AllowStreamWritesResponse) Reset() {
 	*x = AllowStreamWritesResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[35]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2392,7 +3104,7 @@ func (x *AllowStreamWritesResponse) String() string {
 func (*AllowStreamWritesResponse) ProtoMessage() {}
 
 func (x *AllowStreamWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[35]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2405,7 +3117,7 @@ func (x *AllowStreamWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowStreamWritesResponse.ProtoReflect.Descriptor instead.
 func (*AllowStreamWritesResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{35}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{48}
 }
 
 type ReverseMirrorRequest struct {
@@ -2423,7 +3135,7 @@ type ReverseMirrorRequest struct {
 
 func (x *ReverseMirrorRequest) Reset() {
 	*x = ReverseMirrorRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[36]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2435,7 +3147,7 @@ func (x *ReverseMirrorRequest) String() string {
 func (*ReverseMirrorRequest) ProtoMessage() {}
 
 func (x *ReverseMirrorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[36]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2448,7 +3160,7 @@ func (x *ReverseMirrorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReverseMirrorRequest.ProtoReflect.Descriptor instead.
 func (*ReverseMirrorRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{36}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ReverseMirrorRequest) GetName() string {
@@ -2498,7 +3210,7 @@ type ReverseMirrorResponse struct {
 
 func (x *ReverseMirrorResponse) Reset() {
 	*x = ReverseMirrorResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[37]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2510,7 +3222,7 @@ func (x *ReverseMirrorResponse) String() string {
 func (*ReverseMirrorResponse) ProtoMessage() {}
 
 func (x *ReverseMirrorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[37]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2523,7 +3235,7 @@ func (x *ReverseMirrorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReverseMirrorResponse.ProtoReflect.Descriptor instead.
 func (*ReverseMirrorResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{37}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ReverseMirrorResponse) GetStream() string {
@@ -2584,7 +3296,7 @@ type CopyMirrorLeasesRequest struct {
 
 func (x *CopyMirrorLeasesRequest) Reset() {
 	*x = CopyMirrorLeasesRequest{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[38]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2596,7 +3308,7 @@ func (x *CopyMirrorLeasesRequest) String() string {
 func (*CopyMirrorLeasesRequest) ProtoMessage() {}
 
 func (x *CopyMirrorLeasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[38]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2609,7 +3321,7 @@ func (x *CopyMirrorLeasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyMirrorLeasesRequest.ProtoReflect.Descriptor instead.
 func (*CopyMirrorLeasesRequest) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{38}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CopyMirrorLeasesRequest) GetName() string {
@@ -2628,7 +3340,7 @@ type CopyMirrorLeasesResponse struct {
 
 func (x *CopyMirrorLeasesResponse) Reset() {
 	*x = CopyMirrorLeasesResponse{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[39]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2640,7 +3352,7 @@ func (x *CopyMirrorLeasesResponse) String() string {
 func (*CopyMirrorLeasesResponse) ProtoMessage() {}
 
 func (x *CopyMirrorLeasesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[39]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2653,7 +3365,7 @@ func (x *CopyMirrorLeasesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyMirrorLeasesResponse.ProtoReflect.Descriptor instead.
 func (*CopyMirrorLeasesResponse) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{39}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *CopyMirrorLeasesResponse) GetTables() []*MirrorLeaseTable {
@@ -2679,7 +3391,7 @@ type CheckMirrorResponse_Estimate struct {
 
 func (x *CheckMirrorResponse_Estimate) Reset() {
 	*x = CheckMirrorResponse_Estimate{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[40]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2691,7 +3403,7 @@ func (x *CheckMirrorResponse_Estimate) String() string {
 func (*CheckMirrorResponse_Estimate) ProtoMessage() {}
 
 func (x *CheckMirrorResponse_Estimate) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[40]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2704,7 +3416,7 @@ func (x *CheckMirrorResponse_Estimate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckMirrorResponse_Estimate.ProtoReflect.Descriptor instead.
 func (*CheckMirrorResponse_Estimate) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{13, 0}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{14, 0}
 }
 
 func (x *CheckMirrorResponse_Estimate) GetRecords() uint64 {
@@ -2746,7 +3458,7 @@ type VerifyMirrorResponse_Sum struct {
 
 func (x *VerifyMirrorResponse_Sum) Reset() {
 	*x = VerifyMirrorResponse_Sum{}
-	mi := &file_runnel_v1_mirror_proto_msgTypes[41]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2758,7 +3470,7 @@ func (x *VerifyMirrorResponse_Sum) String() string {
 func (*VerifyMirrorResponse_Sum) ProtoMessage() {}
 
 func (x *VerifyMirrorResponse_Sum) ProtoReflect() protoreflect.Message {
-	mi := &file_runnel_v1_mirror_proto_msgTypes[41]
+	mi := &file_runnel_v1_mirror_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2771,7 +3483,7 @@ func (x *VerifyMirrorResponse_Sum) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyMirrorResponse_Sum.ProtoReflect.Descriptor instead.
 func (*VerifyMirrorResponse_Sum) Descriptor() ([]byte, []int) {
-	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{29, 0}
+	return file_runnel_v1_mirror_proto_rawDescGZIP(), []int{30, 0}
 }
 
 func (x *VerifyMirrorResponse_Sum) GetRecords() uint64 {
@@ -2817,7 +3529,7 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	" \x01(\x01R\treadShare\x12\x17\n" +
 	"\afan_out\x18\v \x01(\bR\x06fanOut\x12!\n" +
 	"\flease_tables\x18\f \x03(\tR\vleaseTables\x12%\n" +
-	"\x0elease_endpoint\x18\r \x01(\tR\rleaseEndpoint\"\xe6\x04\n" +
+	"\x0elease_endpoint\x18\r \x01(\tR\rleaseEndpoint\"\x82\x05\n" +
 	"\x06Mirror\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x04spec\x18\x02 \x01(\v2\x15.runnel.v1.MirrorSpecR\x04spec\x12\x1d\n" +
@@ -2834,7 +3546,8 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\astreams\x18\v \x03(\v2\x17.runnel.v1.MirrorStreamR\astreams\x128\n" +
 	"\fnot_mirrored\x18\f \x03(\v2\x15.runnel.v1.MirrorItemR\vnotMirrored\x12>\n" +
 	"\flease_tables\x18\r \x03(\v2\x1b.runnel.v1.MirrorLeaseTableR\vleaseTables\x128\n" +
-	"\tpromotion\x18\x0e \x01(\v2\x1a.runnel.v1.MirrorPromotionR\tpromotion\"\xcd\x01\n" +
+	"\tpromotion\x18\x0e \x01(\v2\x1a.runnel.v1.MirrorPromotionR\tpromotion\x12\x1a\n" +
+	"\bwarnings\x18\x0f \x03(\tR\bwarnings\"\xcd\x01\n" +
 	"\x0eMirrorProgress\x12\x15\n" +
 	"\x06lag_ms\x18\x01 \x01(\x03R\x05lagMs\x12\x1f\n" +
 	"\vlag_records\x18\x02 \x01(\x03R\n" +
@@ -2842,7 +3555,7 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\testimated\x18\x03 \x01(\bR\testimated\x12%\n" +
 	"\x0ecopied_records\x18\x04 \x01(\x04R\rcopiedRecords\x12!\n" +
 	"\fbacklog_done\x18\x05 \x01(\x01R\vbacklogDone\x12\x1b\n" +
-	"\tcaught_up\x18\x06 \x01(\bR\bcaughtUp\"\x87\x03\n" +
+	"\tcaught_up\x18\x06 \x01(\bR\bcaughtUp\"\xd5\x03\n" +
 	"\fMirrorStream\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
@@ -2853,7 +3566,10 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x06shards\x18\x06 \x03(\v2\x16.runnel.v1.MirrorShardR\x06shards\x12(\n" +
 	"\x04gaps\x18\a \x03(\v2\x14.runnel.v1.MirrorGapR\x04gaps\x121\n" +
 	"\bmirrored\x18\b \x03(\v2\x15.runnel.v1.MirrorItemR\bmirrored\x128\n" +
-	"\fnot_mirrored\x18\t \x03(\v2\x15.runnel.v1.MirrorItemR\vnotMirrored\"\xde\x01\n" +
+	"\fnot_mirrored\x18\t \x03(\v2\x15.runnel.v1.MirrorItemR\vnotMirrored\x128\n" +
+	"\tpromotion\x18\n" +
+	" \x01(\v2\x1a.runnel.v1.MirrorPromotionR\tpromotion\x12\x12\n" +
+	"\x04note\x18\v \x01(\tR\x04note\"\xde\x01\n" +
 	"\vMirrorShard\x12\x19\n" +
 	"\bshard_id\x18\x01 \x01(\tR\ashardId\x125\n" +
 	"\bprogress\x18\x02 \x01(\v2\x19.runnel.v1.MirrorProgressR\bprogress\x127\n" +
@@ -2882,7 +3598,7 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x06leases\x18\x02 \x01(\rR\x06leases\x12\x1b\n" +
 	"\theld_back\x18\x03 \x01(\rR\bheldBack\x12\x1b\n" +
 	"\tcopied_ms\x18\x04 \x01(\x03R\bcopiedMs\x12\x18\n" +
-	"\aproblem\x18\x05 \x01(\tR\aproblem\"\x8a\x01\n" +
+	"\aproblem\x18\x05 \x01(\tR\aproblem\"\xa4\x01\n" +
 	"\x0fMirrorPromotion\x12\x16\n" +
 	"\x06forced\x18\x01 \x01(\bR\x06forced\x12\x1d\n" +
 	"\n" +
@@ -2890,7 +3606,16 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\vfinished_ms\x18\x03 \x01(\x03R\n" +
 	"finishedMs\x12\x1f\n" +
 	"\vwaiting_for\x18\x04 \x01(\tR\n" +
-	"waitingFor\"T\n" +
+	"waitingFor\x12\x18\n" +
+	"\astreams\x18\x05 \x03(\tR\astreams\"\xb4\x01\n" +
+	"\vMirrorWatch\x12\x16\n" +
+	"\x06mirror\x18\x01 \x01(\tR\x06mirror\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
+	"\x06stream\x18\x03 \x01(\tR\x06stream\x12\x1d\n" +
+	"\n" +
+	"local_name\x18\x04 \x01(\tR\tlocalName\x12(\n" +
+	"\x10both_writable_ms\x18\x05 \x01(\x03R\x0ebothWritableMs\x12\x18\n" +
+	"\aproblem\x18\x06 \x01(\tR\aproblem\"T\n" +
 	"\x13CreateMirrorRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x04spec\x18\x02 \x01(\v2\x15.runnel.v1.MirrorSpecR\x04spec\"]\n" +
@@ -2943,8 +3668,9 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\a_key_idB\x13\n" +
 	"\x11_allow_clear_textB\r\n" +
 	"\v_read_shareB\a\n" +
-	"\x05_from\"\x16\n" +
-	"\x14UpdateMirrorResponse\"(\n" +
+	"\x05_from\"2\n" +
+	"\x14UpdateMirrorResponse\x12\x1a\n" +
+	"\bwarnings\x18\x01 \x03(\tR\bwarnings\"(\n" +
 	"\x12PauseMirrorRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x15\n" +
 	"\x13PauseMirrorResponse\")\n" +
@@ -2952,9 +3678,10 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x16\n" +
 	"\x14ResumeMirrorResponse\")\n" +
 	"\x13DeleteMirrorRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"2\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"L\n" +
 	"\x14DeleteMirrorResponse\x12\x1a\n" +
-	"\bwarnings\x18\x01 \x03(\tR\bwarnings\"2\n" +
+	"\bwarnings\x18\x01 \x03(\tR\bwarnings\x12\x18\n" +
+	"\awatches\x18\x02 \x01(\rR\awatches\"2\n" +
 	"\x1cAcknowledgeMirrorGapsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"3\n" +
 	"\x1dAcknowledgeMirrorGapsResponse\x12\x12\n" +
@@ -2985,7 +3712,35 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x15PromoteMirrorResponse\"1\n" +
 	"\x1bAbortMirrorPromotionRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x1e\n" +
-	"\x1cAbortMirrorPromotionResponse\"2\n" +
+	"\x1cAbortMirrorPromotionResponse\"|\n" +
+	"\x1bPromoteMirrorStreamsRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\astreams\x18\x02 \x03(\tR\astreams\x12\x14\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\x12\x19\n" +
+	"\bquiet_ms\x18\x04 \x01(\x03R\aquietMs\"\x1e\n" +
+	"\x1cPromoteMirrorStreamsResponse\"R\n" +
+	"\"AbortMirrorStreamsPromotionRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\astreams\x18\x02 \x03(\tR\astreams\"%\n" +
+	"#AbortMirrorStreamsPromotionResponse\"m\n" +
+	"\x18DropMirrorStreamsRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\astreams\x18\x02 \x03(\tR\astreams\x12#\n" +
+	"\rdelete_copies\x18\x03 \x01(\bR\fdeleteCopies\"7\n" +
+	"\x19DropMirrorStreamsResponse\x12\x1a\n" +
+	"\bwarnings\x18\x01 \x03(\tR\bwarnings\"J\n" +
+	"\x1aResumeMirrorStreamsRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\astreams\x18\x02 \x03(\tR\astreams\"\x1d\n" +
+	"\x1bResumeMirrorStreamsResponse\"\x1a\n" +
+	"\x18ListMirrorWatchesRequest\"M\n" +
+	"\x19ListMirrorWatchesResponse\x120\n" +
+	"\awatches\x18\x01 \x03(\v2\x16.runnel.v1.MirrorWatchR\awatches\"J\n" +
+	"\x1aDeleteMirrorWatchesRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\astreams\x18\x02 \x03(\tR\astreams\"7\n" +
+	"\x1bDeleteMirrorWatchesResponse\x12\x18\n" +
+	"\awatches\x18\x01 \x01(\rR\awatches\"2\n" +
 	"\x18AllowStreamWritesRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\"\x1b\n" +
 	"\x19AllowStreamWritesResponse\"\x99\x01\n" +
@@ -3005,7 +3760,7 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x17CopyMirrorLeasesRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"O\n" +
 	"\x18CopyMirrorLeasesResponse\x123\n" +
-	"\x06tables\x18\x01 \x03(\v2\x1b.runnel.v1.MirrorLeaseTableR\x06tables*\xca\x01\n" +
+	"\x06tables\x18\x01 \x03(\v2\x1b.runnel.v1.MirrorLeaseTableR\x06tables*\xe4\x01\n" +
 	"\vMirrorState\x12\x1c\n" +
 	"\x18MIRROR_STATE_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14MIRROR_STATE_COPYING\x10\x01\x12\x17\n" +
@@ -3013,8 +3768,8 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x14MIRROR_STATE_STOPPED\x10\x03\x12\x1a\n" +
 	"\x16MIRROR_STATE_PROMOTING\x10\x04\x12\x19\n" +
 	"\x15MIRROR_STATE_ABORTING\x10\x05\x12\x19\n" +
-	"\x15MIRROR_STATE_PROMOTED\x10\x062\x96\n" +
-	"\n" +
+	"\x15MIRROR_STATE_PROMOTED\x10\x06\x12\x18\n" +
+	"\x14MIRROR_STATE_DROPPED\x10\a2\x89\x0f\n" +
 	"\rMirrorService\x12O\n" +
 	"\fCreateMirror\x12\x1e.runnel.v1.CreateMirrorRequest\x1a\x1f.runnel.v1.CreateMirrorResponse\x12N\n" +
 	"\vCheckMirror\x12\x1d.runnel.v1.CheckMirrorRequest\x1a\x1e.runnel.v1.CheckMirrorResponse0\x01\x12F\n" +
@@ -3027,7 +3782,13 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x15AcknowledgeMirrorGaps\x12'.runnel.v1.AcknowledgeMirrorGapsRequest\x1a(.runnel.v1.AcknowledgeMirrorGapsResponse\x12Q\n" +
 	"\fVerifyMirror\x12\x1e.runnel.v1.VerifyMirrorRequest\x1a\x1f.runnel.v1.VerifyMirrorResponse0\x01\x12R\n" +
 	"\rPromoteMirror\x12\x1f.runnel.v1.PromoteMirrorRequest\x1a .runnel.v1.PromoteMirrorResponse\x12g\n" +
-	"\x14AbortMirrorPromotion\x12&.runnel.v1.AbortMirrorPromotionRequest\x1a'.runnel.v1.AbortMirrorPromotionResponse\x12^\n" +
+	"\x14AbortMirrorPromotion\x12&.runnel.v1.AbortMirrorPromotionRequest\x1a'.runnel.v1.AbortMirrorPromotionResponse\x12g\n" +
+	"\x14PromoteMirrorStreams\x12&.runnel.v1.PromoteMirrorStreamsRequest\x1a'.runnel.v1.PromoteMirrorStreamsResponse\x12|\n" +
+	"\x1bAbortMirrorStreamsPromotion\x12-.runnel.v1.AbortMirrorStreamsPromotionRequest\x1a..runnel.v1.AbortMirrorStreamsPromotionResponse\x12^\n" +
+	"\x11DropMirrorStreams\x12#.runnel.v1.DropMirrorStreamsRequest\x1a$.runnel.v1.DropMirrorStreamsResponse\x12d\n" +
+	"\x13ResumeMirrorStreams\x12%.runnel.v1.ResumeMirrorStreamsRequest\x1a&.runnel.v1.ResumeMirrorStreamsResponse\x12^\n" +
+	"\x11ListMirrorWatches\x12#.runnel.v1.ListMirrorWatchesRequest\x1a$.runnel.v1.ListMirrorWatchesResponse\x12d\n" +
+	"\x13DeleteMirrorWatches\x12%.runnel.v1.DeleteMirrorWatchesRequest\x1a&.runnel.v1.DeleteMirrorWatchesResponse\x12^\n" +
 	"\x11AllowStreamWrites\x12#.runnel.v1.AllowStreamWritesRequest\x1a$.runnel.v1.AllowStreamWritesResponse\x12T\n" +
 	"\rReverseMirror\x12\x1f.runnel.v1.ReverseMirrorRequest\x1a .runnel.v1.ReverseMirrorResponse0\x01\x12[\n" +
 	"\x10CopyMirrorLeases\x12\".runnel.v1.CopyMirrorLeasesRequest\x1a#.runnel.v1.CopyMirrorLeasesResponseB\x97\x01\n" +
@@ -3047,52 +3808,65 @@ func file_runnel_v1_mirror_proto_rawDescGZIP() []byte {
 }
 
 var file_runnel_v1_mirror_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_runnel_v1_mirror_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_runnel_v1_mirror_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_runnel_v1_mirror_proto_goTypes = []any{
-	(MirrorState)(0),                      // 0: runnel.v1.MirrorState
-	(CheckMirrorResponse_Result)(0),       // 1: runnel.v1.CheckMirrorResponse.Result
-	(*MirrorSpec)(nil),                    // 2: runnel.v1.MirrorSpec
-	(*Mirror)(nil),                        // 3: runnel.v1.Mirror
-	(*MirrorProgress)(nil),                // 4: runnel.v1.MirrorProgress
-	(*MirrorStream)(nil),                  // 5: runnel.v1.MirrorStream
-	(*MirrorShard)(nil),                   // 6: runnel.v1.MirrorShard
-	(*MirrorPlace)(nil),                   // 7: runnel.v1.MirrorPlace
-	(*MirrorGap)(nil),                     // 8: runnel.v1.MirrorGap
-	(*MirrorItem)(nil),                    // 9: runnel.v1.MirrorItem
-	(*MirrorLeaseTable)(nil),              // 10: runnel.v1.MirrorLeaseTable
-	(*MirrorPromotion)(nil),               // 11: runnel.v1.MirrorPromotion
-	(*CreateMirrorRequest)(nil),           // 12: runnel.v1.CreateMirrorRequest
-	(*CreateMirrorResponse)(nil),          // 13: runnel.v1.CreateMirrorResponse
-	(*CheckMirrorRequest)(nil),            // 14: runnel.v1.CheckMirrorRequest
-	(*CheckMirrorResponse)(nil),           // 15: runnel.v1.CheckMirrorResponse
-	(*GetMirrorRequest)(nil),              // 16: runnel.v1.GetMirrorRequest
-	(*GetMirrorResponse)(nil),             // 17: runnel.v1.GetMirrorResponse
-	(*ListMirrorsRequest)(nil),            // 18: runnel.v1.ListMirrorsRequest
-	(*ListMirrorsResponse)(nil),           // 19: runnel.v1.ListMirrorsResponse
-	(*UpdateMirrorRequest)(nil),           // 20: runnel.v1.UpdateMirrorRequest
-	(*UpdateMirrorResponse)(nil),          // 21: runnel.v1.UpdateMirrorResponse
-	(*PauseMirrorRequest)(nil),            // 22: runnel.v1.PauseMirrorRequest
-	(*PauseMirrorResponse)(nil),           // 23: runnel.v1.PauseMirrorResponse
-	(*ResumeMirrorRequest)(nil),           // 24: runnel.v1.ResumeMirrorRequest
-	(*ResumeMirrorResponse)(nil),          // 25: runnel.v1.ResumeMirrorResponse
-	(*DeleteMirrorRequest)(nil),           // 26: runnel.v1.DeleteMirrorRequest
-	(*DeleteMirrorResponse)(nil),          // 27: runnel.v1.DeleteMirrorResponse
-	(*AcknowledgeMirrorGapsRequest)(nil),  // 28: runnel.v1.AcknowledgeMirrorGapsRequest
-	(*AcknowledgeMirrorGapsResponse)(nil), // 29: runnel.v1.AcknowledgeMirrorGapsResponse
-	(*VerifyMirrorRequest)(nil),           // 30: runnel.v1.VerifyMirrorRequest
-	(*VerifyMirrorResponse)(nil),          // 31: runnel.v1.VerifyMirrorResponse
-	(*PromoteMirrorRequest)(nil),          // 32: runnel.v1.PromoteMirrorRequest
-	(*PromoteMirrorResponse)(nil),         // 33: runnel.v1.PromoteMirrorResponse
-	(*AbortMirrorPromotionRequest)(nil),   // 34: runnel.v1.AbortMirrorPromotionRequest
-	(*AbortMirrorPromotionResponse)(nil),  // 35: runnel.v1.AbortMirrorPromotionResponse
-	(*AllowStreamWritesRequest)(nil),      // 36: runnel.v1.AllowStreamWritesRequest
-	(*AllowStreamWritesResponse)(nil),     // 37: runnel.v1.AllowStreamWritesResponse
-	(*ReverseMirrorRequest)(nil),          // 38: runnel.v1.ReverseMirrorRequest
-	(*ReverseMirrorResponse)(nil),         // 39: runnel.v1.ReverseMirrorResponse
-	(*CopyMirrorLeasesRequest)(nil),       // 40: runnel.v1.CopyMirrorLeasesRequest
-	(*CopyMirrorLeasesResponse)(nil),      // 41: runnel.v1.CopyMirrorLeasesResponse
-	(*CheckMirrorResponse_Estimate)(nil),  // 42: runnel.v1.CheckMirrorResponse.Estimate
-	(*VerifyMirrorResponse_Sum)(nil),      // 43: runnel.v1.VerifyMirrorResponse.Sum
+	(MirrorState)(0),                            // 0: runnel.v1.MirrorState
+	(CheckMirrorResponse_Result)(0),             // 1: runnel.v1.CheckMirrorResponse.Result
+	(*MirrorSpec)(nil),                          // 2: runnel.v1.MirrorSpec
+	(*Mirror)(nil),                              // 3: runnel.v1.Mirror
+	(*MirrorProgress)(nil),                      // 4: runnel.v1.MirrorProgress
+	(*MirrorStream)(nil),                        // 5: runnel.v1.MirrorStream
+	(*MirrorShard)(nil),                         // 6: runnel.v1.MirrorShard
+	(*MirrorPlace)(nil),                         // 7: runnel.v1.MirrorPlace
+	(*MirrorGap)(nil),                           // 8: runnel.v1.MirrorGap
+	(*MirrorItem)(nil),                          // 9: runnel.v1.MirrorItem
+	(*MirrorLeaseTable)(nil),                    // 10: runnel.v1.MirrorLeaseTable
+	(*MirrorPromotion)(nil),                     // 11: runnel.v1.MirrorPromotion
+	(*MirrorWatch)(nil),                         // 12: runnel.v1.MirrorWatch
+	(*CreateMirrorRequest)(nil),                 // 13: runnel.v1.CreateMirrorRequest
+	(*CreateMirrorResponse)(nil),                // 14: runnel.v1.CreateMirrorResponse
+	(*CheckMirrorRequest)(nil),                  // 15: runnel.v1.CheckMirrorRequest
+	(*CheckMirrorResponse)(nil),                 // 16: runnel.v1.CheckMirrorResponse
+	(*GetMirrorRequest)(nil),                    // 17: runnel.v1.GetMirrorRequest
+	(*GetMirrorResponse)(nil),                   // 18: runnel.v1.GetMirrorResponse
+	(*ListMirrorsRequest)(nil),                  // 19: runnel.v1.ListMirrorsRequest
+	(*ListMirrorsResponse)(nil),                 // 20: runnel.v1.ListMirrorsResponse
+	(*UpdateMirrorRequest)(nil),                 // 21: runnel.v1.UpdateMirrorRequest
+	(*UpdateMirrorResponse)(nil),                // 22: runnel.v1.UpdateMirrorResponse
+	(*PauseMirrorRequest)(nil),                  // 23: runnel.v1.PauseMirrorRequest
+	(*PauseMirrorResponse)(nil),                 // 24: runnel.v1.PauseMirrorResponse
+	(*ResumeMirrorRequest)(nil),                 // 25: runnel.v1.ResumeMirrorRequest
+	(*ResumeMirrorResponse)(nil),                // 26: runnel.v1.ResumeMirrorResponse
+	(*DeleteMirrorRequest)(nil),                 // 27: runnel.v1.DeleteMirrorRequest
+	(*DeleteMirrorResponse)(nil),                // 28: runnel.v1.DeleteMirrorResponse
+	(*AcknowledgeMirrorGapsRequest)(nil),        // 29: runnel.v1.AcknowledgeMirrorGapsRequest
+	(*AcknowledgeMirrorGapsResponse)(nil),       // 30: runnel.v1.AcknowledgeMirrorGapsResponse
+	(*VerifyMirrorRequest)(nil),                 // 31: runnel.v1.VerifyMirrorRequest
+	(*VerifyMirrorResponse)(nil),                // 32: runnel.v1.VerifyMirrorResponse
+	(*PromoteMirrorRequest)(nil),                // 33: runnel.v1.PromoteMirrorRequest
+	(*PromoteMirrorResponse)(nil),               // 34: runnel.v1.PromoteMirrorResponse
+	(*AbortMirrorPromotionRequest)(nil),         // 35: runnel.v1.AbortMirrorPromotionRequest
+	(*AbortMirrorPromotionResponse)(nil),        // 36: runnel.v1.AbortMirrorPromotionResponse
+	(*PromoteMirrorStreamsRequest)(nil),         // 37: runnel.v1.PromoteMirrorStreamsRequest
+	(*PromoteMirrorStreamsResponse)(nil),        // 38: runnel.v1.PromoteMirrorStreamsResponse
+	(*AbortMirrorStreamsPromotionRequest)(nil),  // 39: runnel.v1.AbortMirrorStreamsPromotionRequest
+	(*AbortMirrorStreamsPromotionResponse)(nil), // 40: runnel.v1.AbortMirrorStreamsPromotionResponse
+	(*DropMirrorStreamsRequest)(nil),            // 41: runnel.v1.DropMirrorStreamsRequest
+	(*DropMirrorStreamsResponse)(nil),           // 42: runnel.v1.DropMirrorStreamsResponse
+	(*ResumeMirrorStreamsRequest)(nil),          // 43: runnel.v1.ResumeMirrorStreamsRequest
+	(*ResumeMirrorStreamsResponse)(nil),         // 44: runnel.v1.ResumeMirrorStreamsResponse
+	(*ListMirrorWatchesRequest)(nil),            // 45: runnel.v1.ListMirrorWatchesRequest
+	(*ListMirrorWatchesResponse)(nil),           // 46: runnel.v1.ListMirrorWatchesResponse
+	(*DeleteMirrorWatchesRequest)(nil),          // 47: runnel.v1.DeleteMirrorWatchesRequest
+	(*DeleteMirrorWatchesResponse)(nil),         // 48: runnel.v1.DeleteMirrorWatchesResponse
+	(*AllowStreamWritesRequest)(nil),            // 49: runnel.v1.AllowStreamWritesRequest
+	(*AllowStreamWritesResponse)(nil),           // 50: runnel.v1.AllowStreamWritesResponse
+	(*ReverseMirrorRequest)(nil),                // 51: runnel.v1.ReverseMirrorRequest
+	(*ReverseMirrorResponse)(nil),               // 52: runnel.v1.ReverseMirrorResponse
+	(*CopyMirrorLeasesRequest)(nil),             // 53: runnel.v1.CopyMirrorLeasesRequest
+	(*CopyMirrorLeasesResponse)(nil),            // 54: runnel.v1.CopyMirrorLeasesResponse
+	(*CheckMirrorResponse_Estimate)(nil),        // 55: runnel.v1.CheckMirrorResponse.Estimate
+	(*VerifyMirrorResponse_Sum)(nil),            // 56: runnel.v1.VerifyMirrorResponse.Sum
 }
 var file_runnel_v1_mirror_proto_depIdxs = []int32{
 	2,  // 0: runnel.v1.Mirror.spec:type_name -> runnel.v1.MirrorSpec
@@ -3108,56 +3882,70 @@ var file_runnel_v1_mirror_proto_depIdxs = []int32{
 	8,  // 10: runnel.v1.MirrorStream.gaps:type_name -> runnel.v1.MirrorGap
 	9,  // 11: runnel.v1.MirrorStream.mirrored:type_name -> runnel.v1.MirrorItem
 	9,  // 12: runnel.v1.MirrorStream.not_mirrored:type_name -> runnel.v1.MirrorItem
-	4,  // 13: runnel.v1.MirrorShard.progress:type_name -> runnel.v1.MirrorProgress
-	7,  // 14: runnel.v1.MirrorShard.last_copied:type_name -> runnel.v1.MirrorPlace
-	7,  // 15: runnel.v1.MirrorGap.after:type_name -> runnel.v1.MirrorPlace
-	7,  // 16: runnel.v1.MirrorGap.before:type_name -> runnel.v1.MirrorPlace
-	2,  // 17: runnel.v1.CreateMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
-	3,  // 18: runnel.v1.CreateMirrorResponse.mirror:type_name -> runnel.v1.Mirror
-	2,  // 19: runnel.v1.CheckMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
-	1,  // 20: runnel.v1.CheckMirrorResponse.result:type_name -> runnel.v1.CheckMirrorResponse.Result
-	42, // 21: runnel.v1.CheckMirrorResponse.estimate:type_name -> runnel.v1.CheckMirrorResponse.Estimate
-	3,  // 22: runnel.v1.GetMirrorResponse.mirror:type_name -> runnel.v1.Mirror
-	3,  // 23: runnel.v1.ListMirrorsResponse.mirrors:type_name -> runnel.v1.Mirror
-	43, // 24: runnel.v1.VerifyMirrorResponse.source:type_name -> runnel.v1.VerifyMirrorResponse.Sum
-	43, // 25: runnel.v1.VerifyMirrorResponse.copy:type_name -> runnel.v1.VerifyMirrorResponse.Sum
-	2,  // 26: runnel.v1.ReverseMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
-	10, // 27: runnel.v1.CopyMirrorLeasesResponse.tables:type_name -> runnel.v1.MirrorLeaseTable
-	12, // 28: runnel.v1.MirrorService.CreateMirror:input_type -> runnel.v1.CreateMirrorRequest
-	14, // 29: runnel.v1.MirrorService.CheckMirror:input_type -> runnel.v1.CheckMirrorRequest
-	16, // 30: runnel.v1.MirrorService.GetMirror:input_type -> runnel.v1.GetMirrorRequest
-	18, // 31: runnel.v1.MirrorService.ListMirrors:input_type -> runnel.v1.ListMirrorsRequest
-	20, // 32: runnel.v1.MirrorService.UpdateMirror:input_type -> runnel.v1.UpdateMirrorRequest
-	22, // 33: runnel.v1.MirrorService.PauseMirror:input_type -> runnel.v1.PauseMirrorRequest
-	24, // 34: runnel.v1.MirrorService.ResumeMirror:input_type -> runnel.v1.ResumeMirrorRequest
-	26, // 35: runnel.v1.MirrorService.DeleteMirror:input_type -> runnel.v1.DeleteMirrorRequest
-	28, // 36: runnel.v1.MirrorService.AcknowledgeMirrorGaps:input_type -> runnel.v1.AcknowledgeMirrorGapsRequest
-	30, // 37: runnel.v1.MirrorService.VerifyMirror:input_type -> runnel.v1.VerifyMirrorRequest
-	32, // 38: runnel.v1.MirrorService.PromoteMirror:input_type -> runnel.v1.PromoteMirrorRequest
-	34, // 39: runnel.v1.MirrorService.AbortMirrorPromotion:input_type -> runnel.v1.AbortMirrorPromotionRequest
-	36, // 40: runnel.v1.MirrorService.AllowStreamWrites:input_type -> runnel.v1.AllowStreamWritesRequest
-	38, // 41: runnel.v1.MirrorService.ReverseMirror:input_type -> runnel.v1.ReverseMirrorRequest
-	40, // 42: runnel.v1.MirrorService.CopyMirrorLeases:input_type -> runnel.v1.CopyMirrorLeasesRequest
-	13, // 43: runnel.v1.MirrorService.CreateMirror:output_type -> runnel.v1.CreateMirrorResponse
-	15, // 44: runnel.v1.MirrorService.CheckMirror:output_type -> runnel.v1.CheckMirrorResponse
-	17, // 45: runnel.v1.MirrorService.GetMirror:output_type -> runnel.v1.GetMirrorResponse
-	19, // 46: runnel.v1.MirrorService.ListMirrors:output_type -> runnel.v1.ListMirrorsResponse
-	21, // 47: runnel.v1.MirrorService.UpdateMirror:output_type -> runnel.v1.UpdateMirrorResponse
-	23, // 48: runnel.v1.MirrorService.PauseMirror:output_type -> runnel.v1.PauseMirrorResponse
-	25, // 49: runnel.v1.MirrorService.ResumeMirror:output_type -> runnel.v1.ResumeMirrorResponse
-	27, // 50: runnel.v1.MirrorService.DeleteMirror:output_type -> runnel.v1.DeleteMirrorResponse
-	29, // 51: runnel.v1.MirrorService.AcknowledgeMirrorGaps:output_type -> runnel.v1.AcknowledgeMirrorGapsResponse
-	31, // 52: runnel.v1.MirrorService.VerifyMirror:output_type -> runnel.v1.VerifyMirrorResponse
-	33, // 53: runnel.v1.MirrorService.PromoteMirror:output_type -> runnel.v1.PromoteMirrorResponse
-	35, // 54: runnel.v1.MirrorService.AbortMirrorPromotion:output_type -> runnel.v1.AbortMirrorPromotionResponse
-	37, // 55: runnel.v1.MirrorService.AllowStreamWrites:output_type -> runnel.v1.AllowStreamWritesResponse
-	39, // 56: runnel.v1.MirrorService.ReverseMirror:output_type -> runnel.v1.ReverseMirrorResponse
-	41, // 57: runnel.v1.MirrorService.CopyMirrorLeases:output_type -> runnel.v1.CopyMirrorLeasesResponse
-	43, // [43:58] is the sub-list for method output_type
-	28, // [28:43] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	11, // 13: runnel.v1.MirrorStream.promotion:type_name -> runnel.v1.MirrorPromotion
+	4,  // 14: runnel.v1.MirrorShard.progress:type_name -> runnel.v1.MirrorProgress
+	7,  // 15: runnel.v1.MirrorShard.last_copied:type_name -> runnel.v1.MirrorPlace
+	7,  // 16: runnel.v1.MirrorGap.after:type_name -> runnel.v1.MirrorPlace
+	7,  // 17: runnel.v1.MirrorGap.before:type_name -> runnel.v1.MirrorPlace
+	2,  // 18: runnel.v1.CreateMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
+	3,  // 19: runnel.v1.CreateMirrorResponse.mirror:type_name -> runnel.v1.Mirror
+	2,  // 20: runnel.v1.CheckMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
+	1,  // 21: runnel.v1.CheckMirrorResponse.result:type_name -> runnel.v1.CheckMirrorResponse.Result
+	55, // 22: runnel.v1.CheckMirrorResponse.estimate:type_name -> runnel.v1.CheckMirrorResponse.Estimate
+	3,  // 23: runnel.v1.GetMirrorResponse.mirror:type_name -> runnel.v1.Mirror
+	3,  // 24: runnel.v1.ListMirrorsResponse.mirrors:type_name -> runnel.v1.Mirror
+	56, // 25: runnel.v1.VerifyMirrorResponse.source:type_name -> runnel.v1.VerifyMirrorResponse.Sum
+	56, // 26: runnel.v1.VerifyMirrorResponse.copy:type_name -> runnel.v1.VerifyMirrorResponse.Sum
+	12, // 27: runnel.v1.ListMirrorWatchesResponse.watches:type_name -> runnel.v1.MirrorWatch
+	2,  // 28: runnel.v1.ReverseMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
+	10, // 29: runnel.v1.CopyMirrorLeasesResponse.tables:type_name -> runnel.v1.MirrorLeaseTable
+	13, // 30: runnel.v1.MirrorService.CreateMirror:input_type -> runnel.v1.CreateMirrorRequest
+	15, // 31: runnel.v1.MirrorService.CheckMirror:input_type -> runnel.v1.CheckMirrorRequest
+	17, // 32: runnel.v1.MirrorService.GetMirror:input_type -> runnel.v1.GetMirrorRequest
+	19, // 33: runnel.v1.MirrorService.ListMirrors:input_type -> runnel.v1.ListMirrorsRequest
+	21, // 34: runnel.v1.MirrorService.UpdateMirror:input_type -> runnel.v1.UpdateMirrorRequest
+	23, // 35: runnel.v1.MirrorService.PauseMirror:input_type -> runnel.v1.PauseMirrorRequest
+	25, // 36: runnel.v1.MirrorService.ResumeMirror:input_type -> runnel.v1.ResumeMirrorRequest
+	27, // 37: runnel.v1.MirrorService.DeleteMirror:input_type -> runnel.v1.DeleteMirrorRequest
+	29, // 38: runnel.v1.MirrorService.AcknowledgeMirrorGaps:input_type -> runnel.v1.AcknowledgeMirrorGapsRequest
+	31, // 39: runnel.v1.MirrorService.VerifyMirror:input_type -> runnel.v1.VerifyMirrorRequest
+	33, // 40: runnel.v1.MirrorService.PromoteMirror:input_type -> runnel.v1.PromoteMirrorRequest
+	35, // 41: runnel.v1.MirrorService.AbortMirrorPromotion:input_type -> runnel.v1.AbortMirrorPromotionRequest
+	37, // 42: runnel.v1.MirrorService.PromoteMirrorStreams:input_type -> runnel.v1.PromoteMirrorStreamsRequest
+	39, // 43: runnel.v1.MirrorService.AbortMirrorStreamsPromotion:input_type -> runnel.v1.AbortMirrorStreamsPromotionRequest
+	41, // 44: runnel.v1.MirrorService.DropMirrorStreams:input_type -> runnel.v1.DropMirrorStreamsRequest
+	43, // 45: runnel.v1.MirrorService.ResumeMirrorStreams:input_type -> runnel.v1.ResumeMirrorStreamsRequest
+	45, // 46: runnel.v1.MirrorService.ListMirrorWatches:input_type -> runnel.v1.ListMirrorWatchesRequest
+	47, // 47: runnel.v1.MirrorService.DeleteMirrorWatches:input_type -> runnel.v1.DeleteMirrorWatchesRequest
+	49, // 48: runnel.v1.MirrorService.AllowStreamWrites:input_type -> runnel.v1.AllowStreamWritesRequest
+	51, // 49: runnel.v1.MirrorService.ReverseMirror:input_type -> runnel.v1.ReverseMirrorRequest
+	53, // 50: runnel.v1.MirrorService.CopyMirrorLeases:input_type -> runnel.v1.CopyMirrorLeasesRequest
+	14, // 51: runnel.v1.MirrorService.CreateMirror:output_type -> runnel.v1.CreateMirrorResponse
+	16, // 52: runnel.v1.MirrorService.CheckMirror:output_type -> runnel.v1.CheckMirrorResponse
+	18, // 53: runnel.v1.MirrorService.GetMirror:output_type -> runnel.v1.GetMirrorResponse
+	20, // 54: runnel.v1.MirrorService.ListMirrors:output_type -> runnel.v1.ListMirrorsResponse
+	22, // 55: runnel.v1.MirrorService.UpdateMirror:output_type -> runnel.v1.UpdateMirrorResponse
+	24, // 56: runnel.v1.MirrorService.PauseMirror:output_type -> runnel.v1.PauseMirrorResponse
+	26, // 57: runnel.v1.MirrorService.ResumeMirror:output_type -> runnel.v1.ResumeMirrorResponse
+	28, // 58: runnel.v1.MirrorService.DeleteMirror:output_type -> runnel.v1.DeleteMirrorResponse
+	30, // 59: runnel.v1.MirrorService.AcknowledgeMirrorGaps:output_type -> runnel.v1.AcknowledgeMirrorGapsResponse
+	32, // 60: runnel.v1.MirrorService.VerifyMirror:output_type -> runnel.v1.VerifyMirrorResponse
+	34, // 61: runnel.v1.MirrorService.PromoteMirror:output_type -> runnel.v1.PromoteMirrorResponse
+	36, // 62: runnel.v1.MirrorService.AbortMirrorPromotion:output_type -> runnel.v1.AbortMirrorPromotionResponse
+	38, // 63: runnel.v1.MirrorService.PromoteMirrorStreams:output_type -> runnel.v1.PromoteMirrorStreamsResponse
+	40, // 64: runnel.v1.MirrorService.AbortMirrorStreamsPromotion:output_type -> runnel.v1.AbortMirrorStreamsPromotionResponse
+	42, // 65: runnel.v1.MirrorService.DropMirrorStreams:output_type -> runnel.v1.DropMirrorStreamsResponse
+	44, // 66: runnel.v1.MirrorService.ResumeMirrorStreams:output_type -> runnel.v1.ResumeMirrorStreamsResponse
+	46, // 67: runnel.v1.MirrorService.ListMirrorWatches:output_type -> runnel.v1.ListMirrorWatchesResponse
+	48, // 68: runnel.v1.MirrorService.DeleteMirrorWatches:output_type -> runnel.v1.DeleteMirrorWatchesResponse
+	50, // 69: runnel.v1.MirrorService.AllowStreamWrites:output_type -> runnel.v1.AllowStreamWritesResponse
+	52, // 70: runnel.v1.MirrorService.ReverseMirror:output_type -> runnel.v1.ReverseMirrorResponse
+	54, // 71: runnel.v1.MirrorService.CopyMirrorLeases:output_type -> runnel.v1.CopyMirrorLeasesResponse
+	51, // [51:72] is the sub-list for method output_type
+	30, // [30:51] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_runnel_v1_mirror_proto_init() }
@@ -3165,14 +3953,14 @@ func file_runnel_v1_mirror_proto_init() {
 	if File_runnel_v1_mirror_proto != nil {
 		return
 	}
-	file_runnel_v1_mirror_proto_msgTypes[18].OneofWrappers = []any{}
+	file_runnel_v1_mirror_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_runnel_v1_mirror_proto_rawDesc), len(file_runnel_v1_mirror_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   42,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

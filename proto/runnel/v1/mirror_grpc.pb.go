@@ -19,21 +19,27 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	MirrorService_CreateMirror_FullMethodName          = "/runnel.v1.MirrorService/CreateMirror"
-	MirrorService_CheckMirror_FullMethodName           = "/runnel.v1.MirrorService/CheckMirror"
-	MirrorService_GetMirror_FullMethodName             = "/runnel.v1.MirrorService/GetMirror"
-	MirrorService_ListMirrors_FullMethodName           = "/runnel.v1.MirrorService/ListMirrors"
-	MirrorService_UpdateMirror_FullMethodName          = "/runnel.v1.MirrorService/UpdateMirror"
-	MirrorService_PauseMirror_FullMethodName           = "/runnel.v1.MirrorService/PauseMirror"
-	MirrorService_ResumeMirror_FullMethodName          = "/runnel.v1.MirrorService/ResumeMirror"
-	MirrorService_DeleteMirror_FullMethodName          = "/runnel.v1.MirrorService/DeleteMirror"
-	MirrorService_AcknowledgeMirrorGaps_FullMethodName = "/runnel.v1.MirrorService/AcknowledgeMirrorGaps"
-	MirrorService_VerifyMirror_FullMethodName          = "/runnel.v1.MirrorService/VerifyMirror"
-	MirrorService_PromoteMirror_FullMethodName         = "/runnel.v1.MirrorService/PromoteMirror"
-	MirrorService_AbortMirrorPromotion_FullMethodName  = "/runnel.v1.MirrorService/AbortMirrorPromotion"
-	MirrorService_AllowStreamWrites_FullMethodName     = "/runnel.v1.MirrorService/AllowStreamWrites"
-	MirrorService_ReverseMirror_FullMethodName         = "/runnel.v1.MirrorService/ReverseMirror"
-	MirrorService_CopyMirrorLeases_FullMethodName      = "/runnel.v1.MirrorService/CopyMirrorLeases"
+	MirrorService_CreateMirror_FullMethodName                = "/runnel.v1.MirrorService/CreateMirror"
+	MirrorService_CheckMirror_FullMethodName                 = "/runnel.v1.MirrorService/CheckMirror"
+	MirrorService_GetMirror_FullMethodName                   = "/runnel.v1.MirrorService/GetMirror"
+	MirrorService_ListMirrors_FullMethodName                 = "/runnel.v1.MirrorService/ListMirrors"
+	MirrorService_UpdateMirror_FullMethodName                = "/runnel.v1.MirrorService/UpdateMirror"
+	MirrorService_PauseMirror_FullMethodName                 = "/runnel.v1.MirrorService/PauseMirror"
+	MirrorService_ResumeMirror_FullMethodName                = "/runnel.v1.MirrorService/ResumeMirror"
+	MirrorService_DeleteMirror_FullMethodName                = "/runnel.v1.MirrorService/DeleteMirror"
+	MirrorService_AcknowledgeMirrorGaps_FullMethodName       = "/runnel.v1.MirrorService/AcknowledgeMirrorGaps"
+	MirrorService_VerifyMirror_FullMethodName                = "/runnel.v1.MirrorService/VerifyMirror"
+	MirrorService_PromoteMirror_FullMethodName               = "/runnel.v1.MirrorService/PromoteMirror"
+	MirrorService_AbortMirrorPromotion_FullMethodName        = "/runnel.v1.MirrorService/AbortMirrorPromotion"
+	MirrorService_PromoteMirrorStreams_FullMethodName        = "/runnel.v1.MirrorService/PromoteMirrorStreams"
+	MirrorService_AbortMirrorStreamsPromotion_FullMethodName = "/runnel.v1.MirrorService/AbortMirrorStreamsPromotion"
+	MirrorService_DropMirrorStreams_FullMethodName           = "/runnel.v1.MirrorService/DropMirrorStreams"
+	MirrorService_ResumeMirrorStreams_FullMethodName         = "/runnel.v1.MirrorService/ResumeMirrorStreams"
+	MirrorService_ListMirrorWatches_FullMethodName           = "/runnel.v1.MirrorService/ListMirrorWatches"
+	MirrorService_DeleteMirrorWatches_FullMethodName         = "/runnel.v1.MirrorService/DeleteMirrorWatches"
+	MirrorService_AllowStreamWrites_FullMethodName           = "/runnel.v1.MirrorService/AllowStreamWrites"
+	MirrorService_ReverseMirror_FullMethodName               = "/runnel.v1.MirrorService/ReverseMirror"
+	MirrorService_CopyMirrorLeases_FullMethodName            = "/runnel.v1.MirrorService/CopyMirrorLeases"
 )
 
 // MirrorServiceClient is the client API for MirrorService service.
@@ -69,8 +75,24 @@ type MirrorServiceClient interface {
 	// AbortMirrorPromotion ends a planned promotion that has not begun to make copies writable. The
 	// state is ABORTING until the source accepts writes again.
 	AbortMirrorPromotion(ctx context.Context, in *AbortMirrorPromotionRequest, opts ...grpc.CallOption) (*AbortMirrorPromotionResponse, error)
+	// PromoteMirrorStreams is PromoteMirror for some streams, while the mirror goes on copying the others.
+	// Poll GetMirror until their states are PROMOTED. A mirror runs one promotion at a time, and a forced one
+	// replaces another only if it covers all its streams. It needs format version 7.
+	PromoteMirrorStreams(ctx context.Context, in *PromoteMirrorStreamsRequest, opts ...grpc.CallOption) (*PromoteMirrorStreamsResponse, error)
+	// AbortMirrorStreamsPromotion is AbortMirrorPromotion, but fails if the promotion also covers other streams.
+	AbortMirrorStreamsPromotion(ctx context.Context, in *AbortMirrorStreamsPromotionRequest, opts ...grpc.CallOption) (*AbortMirrorStreamsPromotionResponse, error)
+	// DropMirrorStreams stops copying some streams, even if a pattern matches them, and deletes their copies.
+	// Repeat the call if it fails. It needs format version 7.
+	DropMirrorStreams(ctx context.Context, in *DropMirrorStreamsRequest, opts ...grpc.CallOption) (*DropMirrorStreamsResponse, error)
+	// ResumeMirrorStreams copies dropped streams again, and tries stopped ones again.
+	ResumeMirrorStreams(ctx context.Context, in *ResumeMirrorStreamsRequest, opts ...grpc.CallOption) (*ResumeMirrorStreamsResponse, error)
+	// ListMirrorWatches returns the promoted streams whose former sources are watched for writes. A watch
+	// begins with a promotion in format version 7, and outlives its mirror.
+	ListMirrorWatches(ctx context.Context, in *ListMirrorWatchesRequest, opts ...grpc.CallOption) (*ListMirrorWatchesResponse, error)
+	// DeleteMirrorWatches ends watches, and so their alarms.
+	DeleteMirrorWatches(ctx context.Context, in *DeleteMirrorWatchesRequest, opts ...grpc.CallOption) (*DeleteMirrorWatchesResponse, error)
 	// AllowStreamWrites is for a source. It restarts a stream that was stopped by the promotion of
-	// a cluster that has been lost since.
+	// a cluster that has been lost since. It also promotes a copy whose mirror no longer exists.
 	AllowStreamWrites(ctx context.Context, in *AllowStreamWritesRequest, opts ...grpc.CallOption) (*AllowStreamWritesResponse, error)
 	// ReverseMirror makes this cluster follow the one that was promoted in its place, and sends a response
 	// for each stream. A stream whose records the other cluster has is kept, and continues as a copy. Any
@@ -227,6 +249,66 @@ func (c *mirrorServiceClient) AbortMirrorPromotion(ctx context.Context, in *Abor
 	return out, nil
 }
 
+func (c *mirrorServiceClient) PromoteMirrorStreams(ctx context.Context, in *PromoteMirrorStreamsRequest, opts ...grpc.CallOption) (*PromoteMirrorStreamsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PromoteMirrorStreamsResponse)
+	err := c.cc.Invoke(ctx, MirrorService_PromoteMirrorStreams_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *mirrorServiceClient) AbortMirrorStreamsPromotion(ctx context.Context, in *AbortMirrorStreamsPromotionRequest, opts ...grpc.CallOption) (*AbortMirrorStreamsPromotionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AbortMirrorStreamsPromotionResponse)
+	err := c.cc.Invoke(ctx, MirrorService_AbortMirrorStreamsPromotion_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *mirrorServiceClient) DropMirrorStreams(ctx context.Context, in *DropMirrorStreamsRequest, opts ...grpc.CallOption) (*DropMirrorStreamsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DropMirrorStreamsResponse)
+	err := c.cc.Invoke(ctx, MirrorService_DropMirrorStreams_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *mirrorServiceClient) ResumeMirrorStreams(ctx context.Context, in *ResumeMirrorStreamsRequest, opts ...grpc.CallOption) (*ResumeMirrorStreamsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResumeMirrorStreamsResponse)
+	err := c.cc.Invoke(ctx, MirrorService_ResumeMirrorStreams_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *mirrorServiceClient) ListMirrorWatches(ctx context.Context, in *ListMirrorWatchesRequest, opts ...grpc.CallOption) (*ListMirrorWatchesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListMirrorWatchesResponse)
+	err := c.cc.Invoke(ctx, MirrorService_ListMirrorWatches_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *mirrorServiceClient) DeleteMirrorWatches(ctx context.Context, in *DeleteMirrorWatchesRequest, opts ...grpc.CallOption) (*DeleteMirrorWatchesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteMirrorWatchesResponse)
+	err := c.cc.Invoke(ctx, MirrorService_DeleteMirrorWatches_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *mirrorServiceClient) AllowStreamWrites(ctx context.Context, in *AllowStreamWritesRequest, opts ...grpc.CallOption) (*AllowStreamWritesResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(AllowStreamWritesResponse)
@@ -299,8 +381,24 @@ type MirrorServiceServer interface {
 	// AbortMirrorPromotion ends a planned promotion that has not begun to make copies writable. The
 	// state is ABORTING until the source accepts writes again.
 	AbortMirrorPromotion(context.Context, *AbortMirrorPromotionRequest) (*AbortMirrorPromotionResponse, error)
+	// PromoteMirrorStreams is PromoteMirror for some streams, while the mirror goes on copying the others.
+	// Poll GetMirror until their states are PROMOTED. A mirror runs one promotion at a time, and a forced one
+	// replaces another only if it covers all its streams. It needs format version 7.
+	PromoteMirrorStreams(context.Context, *PromoteMirrorStreamsRequest) (*PromoteMirrorStreamsResponse, error)
+	// AbortMirrorStreamsPromotion is AbortMirrorPromotion, but fails if the promotion also covers other streams.
+	AbortMirrorStreamsPromotion(context.Context, *AbortMirrorStreamsPromotionRequest) (*AbortMirrorStreamsPromotionResponse, error)
+	// DropMirrorStreams stops copying some streams, even if a pattern matches them, and deletes their copies.
+	// Repeat the call if it fails. It needs format version 7.
+	DropMirrorStreams(context.Context, *DropMirrorStreamsRequest) (*DropMirrorStreamsResponse, error)
+	// ResumeMirrorStreams copies dropped streams again, and tries stopped ones again.
+	ResumeMirrorStreams(context.Context, *ResumeMirrorStreamsRequest) (*ResumeMirrorStreamsResponse, error)
+	// ListMirrorWatches returns the promoted streams whose former sources are watched for writes. A watch
+	// begins with a promotion in format version 7, and outlives its mirror.
+	ListMirrorWatches(context.Context, *ListMirrorWatchesRequest) (*ListMirrorWatchesResponse, error)
+	// DeleteMirrorWatches ends watches, and so their alarms.
+	DeleteMirrorWatches(context.Context, *DeleteMirrorWatchesRequest) (*DeleteMirrorWatchesResponse, error)
 	// AllowStreamWrites is for a source. It restarts a stream that was stopped by the promotion of
-	// a cluster that has been lost since.
+	// a cluster that has been lost since. It also promotes a copy whose mirror no longer exists.
 	AllowStreamWrites(context.Context, *AllowStreamWritesRequest) (*AllowStreamWritesResponse, error)
 	// ReverseMirror makes this cluster follow the one that was promoted in its place, and sends a response
 	// for each stream. A stream whose records the other cluster has is kept, and continues as a copy. Any
@@ -354,6 +452,24 @@ func (UnimplementedMirrorServiceServer) PromoteMirror(context.Context, *PromoteM
 }
 func (UnimplementedMirrorServiceServer) AbortMirrorPromotion(context.Context, *AbortMirrorPromotionRequest) (*AbortMirrorPromotionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AbortMirrorPromotion not implemented")
+}
+func (UnimplementedMirrorServiceServer) PromoteMirrorStreams(context.Context, *PromoteMirrorStreamsRequest) (*PromoteMirrorStreamsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PromoteMirrorStreams not implemented")
+}
+func (UnimplementedMirrorServiceServer) AbortMirrorStreamsPromotion(context.Context, *AbortMirrorStreamsPromotionRequest) (*AbortMirrorStreamsPromotionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AbortMirrorStreamsPromotion not implemented")
+}
+func (UnimplementedMirrorServiceServer) DropMirrorStreams(context.Context, *DropMirrorStreamsRequest) (*DropMirrorStreamsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DropMirrorStreams not implemented")
+}
+func (UnimplementedMirrorServiceServer) ResumeMirrorStreams(context.Context, *ResumeMirrorStreamsRequest) (*ResumeMirrorStreamsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResumeMirrorStreams not implemented")
+}
+func (UnimplementedMirrorServiceServer) ListMirrorWatches(context.Context, *ListMirrorWatchesRequest) (*ListMirrorWatchesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListMirrorWatches not implemented")
+}
+func (UnimplementedMirrorServiceServer) DeleteMirrorWatches(context.Context, *DeleteMirrorWatchesRequest) (*DeleteMirrorWatchesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeleteMirrorWatches not implemented")
 }
 func (UnimplementedMirrorServiceServer) AllowStreamWrites(context.Context, *AllowStreamWritesRequest) (*AllowStreamWritesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AllowStreamWrites not implemented")
@@ -587,6 +703,114 @@ func _MirrorService_AbortMirrorPromotion_Handler(srv interface{}, ctx context.Co
 	return interceptor(ctx, in, info, handler)
 }
 
+func _MirrorService_PromoteMirrorStreams_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PromoteMirrorStreamsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorServiceServer).PromoteMirrorStreams(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorService_PromoteMirrorStreams_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorServiceServer).PromoteMirrorStreams(ctx, req.(*PromoteMirrorStreamsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MirrorService_AbortMirrorStreamsPromotion_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AbortMirrorStreamsPromotionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorServiceServer).AbortMirrorStreamsPromotion(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorService_AbortMirrorStreamsPromotion_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorServiceServer).AbortMirrorStreamsPromotion(ctx, req.(*AbortMirrorStreamsPromotionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MirrorService_DropMirrorStreams_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DropMirrorStreamsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorServiceServer).DropMirrorStreams(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorService_DropMirrorStreams_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorServiceServer).DropMirrorStreams(ctx, req.(*DropMirrorStreamsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MirrorService_ResumeMirrorStreams_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResumeMirrorStreamsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorServiceServer).ResumeMirrorStreams(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorService_ResumeMirrorStreams_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorServiceServer).ResumeMirrorStreams(ctx, req.(*ResumeMirrorStreamsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MirrorService_ListMirrorWatches_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListMirrorWatchesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorServiceServer).ListMirrorWatches(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorService_ListMirrorWatches_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorServiceServer).ListMirrorWatches(ctx, req.(*ListMirrorWatchesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MirrorService_DeleteMirrorWatches_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteMirrorWatchesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorServiceServer).DeleteMirrorWatches(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorService_DeleteMirrorWatches_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorServiceServer).DeleteMirrorWatches(ctx, req.(*DeleteMirrorWatchesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _MirrorService_AllowStreamWrites_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(AllowStreamWritesRequest)
 	if err := dec(in); err != nil {
@@ -680,6 +904,30 @@ var MirrorService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "AbortMirrorPromotion",
 			Handler:    _MirrorService_AbortMirrorPromotion_Handler,
+		},
+		{
+			MethodName: "PromoteMirrorStreams",
+			Handler:    _MirrorService_PromoteMirrorStreams_Handler,
+		},
+		{
+			MethodName: "AbortMirrorStreamsPromotion",
+			Handler:    _MirrorService_AbortMirrorStreamsPromotion_Handler,
+		},
+		{
+			MethodName: "DropMirrorStreams",
+			Handler:    _MirrorService_DropMirrorStreams_Handler,
+		},
+		{
+			MethodName: "ResumeMirrorStreams",
+			Handler:    _MirrorService_ResumeMirrorStreams_Handler,
+		},
+		{
+			MethodName: "ListMirrorWatches",
+			Handler:    _MirrorService_ListMirrorWatches_Handler,
+		},
+		{
+			MethodName: "DeleteMirrorWatches",
+			Handler:    _MirrorService_DeleteMirrorWatches_Handler,
 		},
 		{
 			MethodName: "AllowStreamWrites",

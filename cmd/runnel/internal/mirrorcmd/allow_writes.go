@@ -19,7 +19,9 @@ func newAllowWrites(std cli.Stdio) *cobra.Command {
 again, and its queues, triggers and delivery streams continue.
 
 If the promoted copy is still in use, both streams then take puts and diverge. While the other cluster is running, use
-"runnel mirror promote --abort" there, or "runnel mirror reverse" here.`,
+"runnel mirror promote --abort" there, or "runnel mirror reverse" here.
+
+The command also makes a copy writable that has outlived its mirror, such as one that was undeleted.`,
 		Example: "  runnel mirror allow-writes orders", Args: remote.StreamName,
 	}
 	return r.Bind(cmd, func(ctx context.Context, conn *client.Client, args []string) error {

@@ -26,10 +26,20 @@ func newPause(c *command) *cobra.Command {
 func newResume(c *command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "resume NAME", Short: "Continue a paused or stopped mirror", Example: "  runnel mirror resume move",
-		Long: `End a pause, also one from a restore, and try the stopped streams again. Each shard continues after its last record.`,
+		Long: `End a pause, also one from a restore, and try the stopped streams again. Each shard continues after its last record.
+With --stream, try only those streams again, even if they have been dropped.`,
 	}
+	streams := streamsFlag(cmd, "resume only these stopped or dropped streams, by their `NAMES` at the source")
 	return c.bind(cmd, func(ctx context.Context) error {
-		_, err := c.api.ResumeMirror(ctx, &runnelv1.ResumeMirrorRequest{Name: c.name})
+		names, err := streams()
+		if err != nil {
+			return err
+		}
+		if len(names) > 0 {
+			_, err = c.api.ResumeMirrorStreams(ctx, &runnelv1.ResumeMirrorStreamsRequest{Name: c.name, Streams: names})
+			return c.Done(err, "resumed %s of mirror %s", cli.Plural(len(names), "stream"), c.name)
+		}
+		_, err = c.api.ResumeMirror(ctx, &runnelv1.ResumeMirrorRequest{Name: c.name})
 		return c.Done(err, "mirror %s resumed", c.name)
 	})
 }
@@ -37,11 +47,15 @@ func newResume(c *command) *cobra.Command {
 func newDelete(c *command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete NAME", Short: "Delete a mirror, but none of its streams", Example: "  runnel mirror delete move",
-		Long: `Delete a mirror. First promote it to keep its copies, or delete them with "runnel stream delete".`,
+		Long: `Delete a mirror. First promote it to keep its copies, or delete them with "runnel mirror drop".
+The sources of promoted streams stay watched for puts; see "runnel mirror watches".`,
 	}
 	return c.bind(cmd, func(ctx context.Context) error {
 		resp, err := c.api.DeleteMirror(ctx, &runnelv1.DeleteMirrorRequest{Name: c.name})
 		c.warn(resp.GetWarnings())
+		if resp.GetWatches() > 0 {
+			return c.Done(err, `mirror %s deleted; its source stays watched for puts until "runnel mirror unwatch %[1]s"`, c.name)
+		}
 		return c.Done(err, "mirror %s deleted", c.name)
 	})
 }

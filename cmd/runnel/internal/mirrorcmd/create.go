@@ -66,7 +66,8 @@ func newUpdate(c *command) *cobra.Command {
 		if err := checkSpec(cmd, spec); err != nil {
 			return err
 		}
-		_, err := c.api.UpdateMirror(ctx, req)
+		resp, err := c.api.UpdateMirror(ctx, req)
+		c.warn(resp.GetWarnings())
 		return c.Done(err, "mirror %s updated", c.name)
 	})
 }

@@ -33,6 +33,7 @@ Run these commands as an operator of the cluster that holds the copies.`,
 	}
 	for _, build := range []func(*command) *cobra.Command{
 		newCreate, newUpdate, newList, newStatus, newVerify, newPromote, newReverse, newPause, newResume, newDelete, newAcceptGaps, newSyncLeases,
+		newDrop, newWatches, newUnwatch,
 	} {
 		cmd.AddCommand(build(&command{Remote: remote.New(std, resource, "table", "json")}))
 	}

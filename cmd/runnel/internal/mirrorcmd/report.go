@@ -13,24 +13,30 @@ import (
 
 func printStatus(w io.Writer, m *runnelv1.Mirror) error {
 	mirrored, notMirrored := itemSections(m)
-	return printSections(w, summarySection(m), streamSection(m), shardSection(m), problemSection(m), gapSection(m),
+	return printSections(w, summarySection(m), streamSection(m), shardSection(m), problemSection(m), noteSection(m), gapSection(m),
 		leaseSection(m.GetLeaseTables()), mirrored, notMirrored)
 }
 
 func printPromotion(w io.Writer, m *runnelv1.Mirror) error {
 	head, last := newSection(), newSection("STREAM", "SHARD", "LAST COPIED")
-	copied := cli.Plural(m.GetProgress().GetCopiedRecords(), "record")
-	head.add(fmt.Sprintf("mirror %s is promoted after %s; its copies are writable", m.GetName(), copied))
-	if m.GetPromotion().GetForced() {
-		head.add("Any records after these, or in later shards, are only at the source:")
-		for _, s := range m.GetStreams() {
-			for _, shard := range s.GetShards() {
+	if m.GetState() == promoted {
+		head.add(fmt.Sprintf("mirror %s is promoted after %s; its copies are writable", m.GetName(), cli.Plural(m.GetProgress().GetCopiedRecords(), "record")))
+	}
+	for _, s := range m.GetStreams() {
+		if m.GetState() != promoted {
+			head.add(fmt.Sprintf("stream %s is promoted after %s; it is writable", s.GetName(), cli.Plural(s.GetProgress().GetCopiedRecords(), "record")))
+		}
+		for _, shard := range s.GetShards() {
+			if cmp.Or(s.GetPromotion(), m.GetPromotion()).GetForced() {
 				last.add(s.GetLocalName(), shard.GetShardId(), placeText(shard.GetLastCopied()))
 			}
 		}
 	}
+	if len(last.rows) > 0 {
+		head.add("Any records after these, or in later shards, are only at the source:")
+	}
 	_, notMirrored := itemSections(m)
-	return printSections(w, head, last, problemSection(m), gapSection(m), notMirrored)
+	return printSections(w, head, last, problemSection(m), noteSection(m), gapSection(m), notMirrored)
 }
 
 func listSection(mirrors []*runnelv1.Mirror) *section {
@@ -77,9 +83,13 @@ func summarySection(m *runnelv1.Mirror) *section {
 	if spec.GetAllowClearText() && spec.GetKeyId() == "" {
 		s.add("key", "none: encrypted streams are copied in clear text")
 	}
+	s.addIfSet("promoting", strings.Join(m.GetPromotion().GetStreams(), ", "))
 	s.addIfSet("promotion", m.GetPromotion().GetWaitingFor())
 	s.addIfSet("promoted", timeText(m.GetPromotion().GetFinishedMs()))
 	s.addIfSet("alarm", gapAlarm(m))
+	for _, warning := range m.GetWarnings() {
+		s.add("warning", warning)
+	}
 	return s
 }
 
@@ -126,6 +136,14 @@ func problemSection(m *runnelv1.Mirror) *section {
 		ofStreams = append(ofStreams, s.GetProblem())
 	}
 	add("mirror", m.GetProblem(), ofStreams)
+	return table
+}
+
+func noteSection(m *runnelv1.Mirror) *section {
+	table := newSection("STREAM", "NOTE")
+	for _, s := range m.GetStreams() {
+		table.addIfSet(s.GetName(), s.GetNote())
+	}
 	return table
 }
 

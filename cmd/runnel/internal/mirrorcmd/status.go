@@ -82,6 +82,9 @@ func catchingUp(m *runnelv1.Mirror, waited time.Duration) (waitingFor string, _ 
 		return cmp.Or(m.GetProblem(), "no stream matches yet"), nil
 	}
 	for _, s := range m.GetStreams() {
+		if s.GetState() == promoted || s.GetState() == dropped {
+			continue
+		}
 		if s.GetState() == stopped {
 			return "", wrongState("stream %s has stopped: %s", s.GetName(), s.GetProblem())
 		}

@@ -18,6 +18,7 @@ const (
 	promoting = runnelv1.MirrorState_MIRROR_STATE_PROMOTING
 	aborting  = runnelv1.MirrorState_MIRROR_STATE_ABORTING
 	promoted  = runnelv1.MirrorState_MIRROR_STATE_PROMOTED
+	dropped   = runnelv1.MirrorState_MIRROR_STATE_DROPPED
 
 	statePrefix = "MIRROR_STATE_"
 )
@@ -65,7 +66,7 @@ func stateText(s runnelv1.MirrorState) string { return strings.TrimPrefix(s.Stri
 
 // progressCells returns the columns COPIED, PROGRESS, LAG and RECORDS BEHIND.
 func progressCells(state runnelv1.MirrorState, p *runnelv1.MirrorProgress) []string {
-	if state == promoted {
+	if state == promoted || state == dropped {
 		return []string{cli.Number(p.GetCopiedRecords()), "-", "-", "-"}
 	}
 	behind := "unknown"

@@ -62,6 +62,11 @@ function Details({ mirror }: { mirror: Mirror }) {
   return (
     <>
       {mirror.problem && <Notice tone="bad">{mirror.problem}</Notice>}
+      {mirror.warnings.map((warning) => (
+        <Notice key={warning} tone="warn">
+          {warning}
+        </Notice>
+      ))}
       {mirror.pausedByRestore && (
         <Notice tone="warn" title="Paused by a restore">
           Continue with <code>runnel mirror resume {name}</code>.
@@ -74,6 +79,7 @@ function Details({ mirror }: { mirror: Mirror }) {
       )}
       {promotion && (
         <Notice tone="info" title={promotion.forced ? "Forced promotion" : "Planned promotion"}>
+          {promotion.streams.length > 0 && `Only ${promotion.streams.join(", ")}. `}
           {promotion.finishedMs
             ? `The copies have been writable since ${fmt.dateTime(promotion.finishedMs)}.`
             : promotion.waitingFor}
@@ -90,7 +96,7 @@ function Details({ mirror }: { mirror: Mirror }) {
         columns={[
           { header: "Name", cell: (s) => <Link to={path(["mirrors", name], { stream: s.name })}>{s.name}</Link> },
           { header: "State", width: 120, cell: badge },
-          { header: "Problem", cell: (s) => s.problem },
+          { header: "Note", cell: (s) => s.problem || s.note },
           ...progressColumns,
         ]}
       />

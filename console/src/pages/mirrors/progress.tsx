@@ -14,9 +14,9 @@ export function badge({ state, problem }: Status) {
   return <StatusBadge status={MirrorState[state] ?? "UNKNOWN"} />;
 }
 
-/** A promoted copy no longer follows its source, so it has no lag. */
+/** A promoted or dropped stream no longer follows its source, so it has no lag. */
 const whileFollowing = (text: (progress: MirrorProgress) => string) => (row: Status) =>
-  row.progress && row.state !== MirrorState.PROMOTED ? text(row.progress) : "–";
+  row.progress && row.state !== MirrorState.PROMOTED && row.state !== MirrorState.DROPPED ? text(row.progress) : "–";
 
 const estimate = (p: MirrorProgress, figure: string) => (p.estimated ? `~${figure}` : figure);
 

@@ -13,6 +13,7 @@ type Copy struct {
 	Name       string
 	Role       mirror.Role
 	KeyID      string
+	Protected  bool
 	OpenShards iter.Seq[Shard]
 	Shard      func(index uint32) (Shard, bool)
 }
@@ -40,7 +41,7 @@ func (s *Store) CopyByID(id stream.StreamID) *Copy {
 	if !ok || found.Status.String() == string(stream.StatusDeleting) {
 		return nil
 	}
-	c := &Copy{ID: id, Name: found.Name, Role: found.Settings().Mirror, KeyID: found.Settings().KeyID}
+	c := &Copy{ID: id, Name: found.Name, Role: found.Settings().Mirror, KeyID: found.Settings().KeyID, Protected: found.Settings().Protected}
 	c.Shard = func(index uint32) (Shard, bool) {
 		sh, ok := found.Shard(index)
 		if !ok {

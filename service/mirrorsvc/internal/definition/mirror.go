@@ -55,7 +55,7 @@ const (
 	Promoted   Phase = "promoted"
 )
 
-// Committed reports whether copying has ended for good.
+// Committed reports whether the streams in this phase are no longer copied.
 func (p Phase) Committed() bool { return p == Committing || p == Promoted }
 
 // Promotion is the request for a promotion.
@@ -64,6 +64,10 @@ type Promotion struct {
 	QuietMs    int64 `json:"quietMs,omitempty"`
 	StartedMs  int64 `json:"startedMs"`
 	FinishedMs int64 `json:"finishedMs,omitempty"`
+	// Streams, unless it is empty, limits the promotion and the mirror's phase to these. It is sorted.
+	Streams []string `json:"streams,omitempty"`
+	// KeepPaused means that the mirror was paused before this forced promotion of some of its streams.
+	KeepPaused bool `json:"keepPaused,omitempty"`
 }
 
 // Stream is a selected stream of the source.
@@ -79,10 +83,20 @@ type Stream struct {
 	Epoch uint32 `json:"epoch,omitempty"`
 	// Records is the number of records in the copy when it was promoted.
 	Records uint64 `json:"records,omitempty"`
+	// Promotion is set once the stream has been promoted alone.
+	Promotion *Promotion `json:"promotion,omitempty"`
+	// LeaseTables are the elements of Spec.LeaseTables that have left the mirror with the stream.
+	LeaseTables []string `json:"leaseTables,omitempty"`
 }
 
 // Retired reports whether the stream exists on neither side, so that nothing is missing.
 func (s *Stream) Retired() bool { return s.Copy == 0 && s.Stop != nil && s.Stop.Cause == SourceGone }
+
+// Stopped reports whether the stream has stopped for a cause.
+func (s *Stream) Stopped(cause Cause) bool { return s.Stop != nil && s.Stop.Cause == cause }
+
+// DeletedAtSource reports whether the source has no stream of this name, as far as the mirror knows.
+func (s *Stream) DeletedAtSource() bool { return s.Stop != nil && *s.Stop == *ErrSourceDeleted }
 
 // JobPartition selects the node that plans for the mirror. It holds no rows.
 func (m *Mirror) JobPartition() kv.Partition { return kv.Partition(partition + "/" + m.Name) }
@@ -90,6 +104,15 @@ func (m *Mirror) JobPartition() kv.Partition { return kv.Partition(partition + "
 // Stopper names the mirror to a source that it stops. A restored mirror gets another name, because the
 // original may have finished the promotion.
 func (m *Mirror) Stopper() string { return m.Cluster + "/" + m.ID }
+
+// Warnings returns the risks of the mirror's settings.
+func (m *Mirror) Warnings() []string {
+	if m.Runnel == nil || m.Runnel.TLS || m.Ended() {
+		return nil
+	}
+	return []string{"the connection to " + m.Spec.From + " has no TLS, so the source's records and the passwords and keys of its " +
+		"delivery destinations cross the network in clear text; turn on TLS at the source, and use a grpcs:// address"}
+}
 
 // Enter changes the phase.
 func (m *Mirror) Enter(p Phase) {

@@ -2,6 +2,7 @@ package definition
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -26,6 +27,9 @@ const (
 	Loop        Cause = "loop"
 	Encrypted   Cause = "encrypted"
 	Diverged    Cause = "diverged"
+	// An operator has asked for these two; see Stream.Left.
+	PromotedAlone Cause = "promoted"
+	Dropped       Cause = "dropped"
 )
 
 // The stops with a fixed message.
@@ -36,24 +40,30 @@ var (
 	ErrCopyDeleted   = &Stop{CopyDeleted, "the copy has been deleted"}
 	ErrLoop          = &Stop{Loop, "the source copies it from this cluster, so the mirror would be a loop"}
 	ErrNameTaken     = &Stop{NameTaken, "a local stream has the same name, and a mirror never overwrites one"}
+	ErrDropped       = &Stop{Dropped, "the stream has been dropped from the mirror, but its copy still exists"}
 )
 
 func (s *Stop) Error() string { return s.Message }
 
-// Remedy says what the operator can do.
-func (s *Stop) Remedy() string {
-	switch s.Cause {
-	case Encrypted:
-		return `run "runnel mirror update" with --key-id or --allow-clear-text`
-	case CopyDeleted:
-		return "resume the mirror to copy the stream again"
-	case NameTaken:
-		return "to copy it, delete the local stream and resume the mirror"
-	case Loop:
-		return "use patterns that do not overlap in the two directions"
-	default:
-		return "promote the mirror with --force to keep the copy, or delete the copy and resume the mirror to start again"
+// Remedy says what the operator can do about a stopped stream. It never affects the mirror's other streams.
+func (m *Mirror) Remedy(st *Stream) string {
+	command := func(verb, flags string) string {
+		return fmt.Sprintf(`"runnel mirror %s %s --stream %s%s"`, verb, m.Name, st.Name, flags)
 	}
+	switch cause := st.Stop.Cause; {
+	case cause == Encrypted:
+		return `run "runnel mirror update" with --key-id or --allow-clear-text`
+	case cause == CopyDeleted:
+		return "resume the mirror to copy the stream again, or run " + command("drop", "")
+	case cause == NameTaken:
+		return "to copy it, delete the local stream and resume the mirror; otherwise run " + command("drop", "")
+	case cause == Loop:
+		return "use patterns that do not overlap in the two directions, or run " + command("drop", "")
+	case st.DeletedAtSource():
+		return fmt.Sprintf("to keep the copy, run %s; to delete it, run %s", command("promote", ""), command("drop", ""))
+	}
+	return fmt.Sprintf("to keep the copy, run %s; to delete it, run %s, after which %s copies the source's stream anew",
+		command("promote", " --force"), command("drop", ""), command("resume", ""))
 }
 
 // StopIfInvalid turns an error about what a source has sent into a Stop, because a retry cannot cure it.

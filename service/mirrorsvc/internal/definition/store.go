@@ -58,11 +58,12 @@ type Store struct {
 	rows        resource.Collection[Mirror]
 	inventories resource.Collection[Inventory]
 	marks       resource.Collection[Marks]
+	watches     resource.Collection[Watch]
 }
 
 // NewStore must be called once on each node.
 func NewStore(env *service.Env) *Store {
-	s := &Store{env, resource.New(env, mirrors), resource.New(env, inventories), resource.New(env, marks)}
+	s := &Store{env, resource.New(env, mirrors), resource.New(env, inventories), resource.New(env, marks), resource.New(env, watches)}
 	hold.Register(env, s.rows)
 	return s
 }
@@ -198,7 +199,9 @@ func (s *Store) Paused(m *Mirror) bool { return m.Paused || s.Restored(m) }
 func (s *Store) Unpause(m *Mirror) { m.Paused, m.Cluster = false, restorehold.Cluster(s.env) }
 
 // Copying reports whether a mirror should be reading its source.
-func (s *Store) Copying(m *Mirror) bool { return m != nil && !m.Phase.Committed() && !s.Paused(m) }
+func (s *Store) Copying(m *Mirror) bool {
+	return m != nil && !m.Ended() && !s.Paused(m) && !m.Promotion.KeepPaused
+}
 
 // CountCopying counts the mirrors that are Copying. It leaves Cached alone, so it needs no Watch.
 func (s *Store) CountCopying(ctx context.Context) (n int, _ error) {
@@ -225,11 +228,11 @@ func (s *Store) Loops(ctx context.Context, remote *mirror.Local) bool {
 	})
 }
 
-// Obstacle returns an error if a stopped stream rules out a planned promotion. A stream without a copy is
-// left out of the promotion.
+// Obstacle returns an error if a stopped stream rules out a planned promotion, because the source has records
+// that its copy lacks. A stream without a copy is left out of the promotion.
 func (s *Store) Obstacle(m *Mirror, st *Stream) error {
-	if st.Stop == nil || st.Stop.Cause != Encrypted && s.Copy(m, st.Name) == nil {
+	if st.Stop == nil || st.DeletedAtSource() || st.Stop.Cause != Encrypted && s.Copy(m, st.Name) == nil {
 		return nil
 	}
-	return stream.Errorf(stream.CodeInUse, "stream %s has stopped, so only a forced promotion is possible: %s", st.Name, st.Stop.Message)
+	return stream.Errorf(stream.CodeInUse, "stream %s has stopped, which blocks a planned promotion: %s; %s", st.Name, st.Stop.Message, m.Remedy(st))
 }

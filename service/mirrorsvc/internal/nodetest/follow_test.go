@@ -170,7 +170,7 @@ func TestShardsThatExpireUnread(t *testing.T) {
 		if len(m.GetStreams()[0].GetGaps()) != 1 || !strings.Contains(m.GetProblem(), "have expired") {
 			t.Errorf("the status is %v", m)
 		}
-		w.wantError(b.beginPromotion("m", false), stream.CodeInUse, "only a forced promotion")
+		w.wantError(b.beginPromotion("m", false), stream.CodeInUse, "blocks a planned promotion")
 	})
 }
 
@@ -207,8 +207,9 @@ func TestStopsAndKeepsTheCopy(t *testing.T) {
 
 		b.resume("m")
 		w.awaitEqual(a, b, "dropped")
-		b.awaitStatus("m", "it stops again", func(m *runnelv1.Mirror) bool { return m.GetStreams()[0].GetState() == stateStopped })
-		w.wantError(b.beginPromotion("m", false), stream.CodeInUse, "only a forced promotion")
+		b.awaitStreamState("m", "deleted", stateStopped)
+		b.awaitStreamState("m", "recreated", stateStopped)
+		w.wantError(b.beginPromotion("m", false), stream.CodeInUse, "promote m --stream recreated --force")
 		b.promote("m", true)
 		w.check(remove())
 		for _, name := range []string{"deleted", "dropped", "recreated", "taken"} {

@@ -24,7 +24,7 @@ import (
 
 // TestSimulation mirrors a stream between two clusters of three nodes while it is written and resharded.
 // Each world has every fault once, and one more during its planned promotion. Every third world reads
-// through the Kinesis API. A single world, as in the quick tests, has only some of the faults.
+// through the Kinesis API, and every second promotes the stream alone, leaving another in the mirror. A single world, as in the quick tests, has only some of the faults.
 //
 // RUNNEL_SIM_MIRROR_WORLDS sets the number of worlds. Package seeded explains RUNNEL_SIM_SEED.
 func TestSimulation(t *testing.T) {
@@ -35,7 +35,7 @@ func TestSimulation(t *testing.T) {
 				t.Logf("RUNNEL_SIM_SEED=%d", seed)
 			}
 		}()
-		s := &simulation{world: newWorld(t, seed), overKinesis: seed%3 == 0, acknowledged: map[string]stream.Sequence{}}
+		s := &simulation{world: newWorld(t, seed), overKinesis: seed%3 == 0, alone: seed%2 == 0, acknowledged: map[string]stream.Sequence{}}
 		s.run(worlds == 1)
 		tally, err := s.judge()
 		return func() (simTally, error) { return tally, err }
@@ -48,12 +48,13 @@ func TestSimulation(t *testing.T) {
 
 type simTally struct{ Records, Shards int }
 
-const simStream = "orders"
+const simStream, simOther = "orders", "other"
 
 type simulation struct {
 	*world
 	source, target *site
 	overKinesis    bool
+	alone          bool
 	acknowledged   map[string]stream.Sequence // by data; only the producer uses it until it has returned
 }
 
@@ -64,6 +65,7 @@ func (s *simulation) run(short bool) {
 		s.target = s.site(3)
 	}
 	s.source.createStream(simStream, 2)
+	s.source.createStream(simOther, 1)
 	s.source.put(simStream, 20)
 	s.source.rescale(simStream, 4)
 	var users sync.WaitGroup
@@ -75,7 +77,7 @@ func (s *simulation) run(short bool) {
 		users.Go(func() { user(ctx, rng) })
 	}
 	time.Sleep(3 * time.Second)
-	s.check(s.target.tryMirror("m", &runnelv1.MirrorSpec{From: s.source.httpURL(), Streams: []string{simStream}}))
+	s.check(s.target.tryMirror("m", &runnelv1.MirrorSpec{From: s.source.httpURL(), Streams: []string{simStream, simOther}}))
 
 	faults := s.faults()
 	order := s.rng.Perm(len(faults))
@@ -89,13 +91,18 @@ func (s *simulation) run(short bool) {
 		stop()
 		users.Wait()
 	}
-	s.await("the promotion begins", func() error { return s.target.beginPromotion("m", false) })
+	s.await("the promotion begins", func() error {
+		if s.alone {
+			return s.target.beginPromotionOf("m", false, simStream)
+		}
+		return s.target.beginPromotion("m", false)
+	})
 	if !s.overKinesis {
 		s.source.awaitRole(simStream, mirror.Stopped)
 	}
 	s.wait(600 * time.Millisecond)
 	s.suffer(faults[s.rng.IntN(len(faults))])
-	s.target.awaitState("m", statePromoted)
+	s.target.awaitStreamState("m", simStream, statePromoted)
 	time.Sleep(time.Second) // in which the source must go on rejecting the producer
 }
 
@@ -204,5 +211,10 @@ func (s *simulation) judge() (tally simTally, _ error) {
 		return tally, fmt.Errorf("too little has happened: %+v", tally)
 	}
 	s.await("the copy takes puts", func() error { return s.target.tryPut(simStream, 20) })
+	if s.alone {
+		s.await("the source takes puts into the other stream", func() error { return s.source.tryPut(simOther, 20) })
+		s.awaitEqual(s.source, s.target, simOther)
+		s.wantError(s.target.tryPut(simOther, 1), stream.CodeInUse, "read-only copy")
+	}
 	return tally, nil
 }

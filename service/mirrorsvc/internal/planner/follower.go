@@ -22,6 +22,7 @@ import (
 type follower struct {
 	*planner
 	name    string
+	phase   definition.Phase // of this stream, which a partial promotion may leave out
 	poke    wake.Signal
 	ended   sync.Map              // the indexes of open shards that have been copied to their ends
 	verdict atomic.Pointer[error] // of the last step; see step
@@ -63,7 +64,7 @@ func (f *follower) run(ctx context.Context) {
 			f.epoch.Store(f.remote.Role.Epoch)
 		}
 		f.verdict.Store(&err)
-		if err == nil && f.m.Phase == definition.Draining {
+		if err == nil && f.phase == definition.Draining {
 			f.wake.Notify()
 			return // finishDraining reads f.remote from here on
 		}
@@ -79,11 +80,11 @@ func (f *follower) run(ctx context.Context) {
 func (f *follower) pause(err error) time.Duration {
 	streams, shards := time.Duration(len(f.current().Streams)), time.Duration(len(f.remote.Shards))
 	switch {
-	case f.source.Runnel == nil && err == nil && f.m.Phase == definition.Following:
+	case f.source.Runnel == nil && err == nil && f.phase == definition.Following:
 		return max(10, streams) * time.Second
 	case f.source.Runnel == nil:
 		return max(3, streams) * time.Second
-	case isWait(err) && f.m.Phase != definition.Following:
+	case isWait(err) && f.phase != definition.Following:
 		return promotionInterval
 	}
 	return max(time.Second, streams*20*time.Millisecond, shards*2*time.Millisecond)
@@ -107,7 +108,7 @@ func (f *follower) step(ctx context.Context, st *definition.Stream) error {
 	if err := f.reshard(ctx); err != nil {
 		return err
 	}
-	if f.m.Phase == definition.Draining {
+	if f.phase == definition.Draining {
 		if err := f.drain(ctx, st); err != nil {
 			return err
 		}
@@ -191,7 +192,7 @@ func (f *follower) followRest(ctx context.Context) error {
 		}
 		f.inventory = &v
 	}
-	if f.m.Phase != definition.Following {
+	if f.phase != definition.Following {
 		return cmp.Or(unsettled, report.Obstacle)
 	}
 	return unsettled
@@ -207,7 +208,7 @@ func (f *follower) followConsumers(ctx context.Context) (standby.Report, error) 
 	snapshot, err := f.source.Runnel.Snapshot(ctx, f.remote.Stream)
 	if definition.HasCode(err, stream.CodeAccessDenied) {
 		const reason = "the mirror's credentials are not those of an operator of the source"
-		if f.m.Phase == definition.Following {
+		if f.phase == definition.Following {
 			return none(reason), nil
 		}
 		err = stream.Wrap(stream.CodeAccessDenied, err, reason+", so it cannot be stopped")

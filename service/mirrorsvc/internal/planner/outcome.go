@@ -21,8 +21,7 @@ func (p *planner) commit(ctx context.Context) error {
 	if err := p.env.Broker.Cluster().ReadBarrier(ctx); err != nil {
 		return err
 	}
-	m := new(*p.m)
-	m.Streams = slices.Clone(m.Streams)
+	m := p.m.Promoting()
 	if err := eachStream(ctx, m, p.promote); err != nil {
 		return err
 	}
@@ -40,10 +39,39 @@ func (p *planner) commit(ctx context.Context) error {
 			p.env.Logger.Warn("cannot deregister the consumer of a mirror; deleting the mirror tries again", "mirror", m.Name, "error", err)
 		}
 	}
+	if err := p.store.AddWatch(ctx, m); err != nil {
+		return err
+	}
 	return p.enter(ctx, definition.Promoted, func(stored *definition.Mirror) error {
-		stored.Streams, stored.Promotion.FinishedMs = m.Streams, p.env.Now().UnixMilli()
+		stored.Promotion.FinishedMs = p.env.Now().UnixMilli()
+		for _, st := range m.Streams {
+			*stored.Stream(st.Name) = st
+		}
+		if stored.Promotion.Partial() {
+			p.finishPartial(stored)
+		}
 		return nil
 	})
+}
+
+// finishPartial takes the promoted streams out of a mirror, which then follows the rest, if there can be any.
+func (p *planner) finishPartial(m *definition.Mirror) {
+	names, paused := m.Promotion.Streams, m.Promotion.KeepPaused
+	m.Promotion.Streams, m.Promotion.KeepPaused = nil, false
+	for _, name := range names {
+		if st := m.Stream(name); p.store.Copy(m, name) != nil {
+			why := &definition.Stop{Cause: definition.PromotedAlone}
+			if st.Stop != nil {
+				why.Message = st.Stop.Message
+			}
+			m.Leave(st, why)
+			st.Promotion, st.Fenced = new(m.Promotion), false
+		}
+	}
+	remains := func(st definition.Stream) bool { return !st.Stopped(definition.PromotedAlone) }
+	if slices.ContainsFunc(m.Streams, remains) || slices.ContainsFunc(m.Spec.Streams, definition.IsPattern) {
+		m.Phase, m.Promotion, m.Paused = definition.Following, definition.Promotion{}, paused
+	}
 }
 
 // promote finds the copy by its role, because a crash may have kept it from being recorded in st.
@@ -59,7 +87,10 @@ func (p *planner) promote(ctx context.Context, st *definition.Stream) error {
 	if err != nil {
 		return err
 	}
-	st.Copy, st.Identity, st.Stop, st.Records = local.ID, local.Role.Source, nil, 0
+	if !st.DeletedAtSource() { // which the status keeps saying
+		st.Stop = nil
+	}
+	st.Copy, st.Identity, st.Records = local.ID, local.Role.Source, 0
 	for _, shard := range progress {
 		st.Records += shard.CopiedRecords
 	}
@@ -69,14 +100,14 @@ func (p *planner) promote(ctx context.Context, st *definition.Stream) error {
 // abort lets the source take writes again.
 func (p *planner) abort(ctx context.Context) error {
 	p.setWaiting(wait("the source to accept writes again").Error())
-	if err := eachStream(ctx, p.m, p.release); err != nil {
+	if err := eachStream(ctx, p.m.Promoting(), p.release); err != nil {
 		return err
 	}
 	return p.enter(ctx, definition.Following, func(m *definition.Mirror) error {
-		m.Promotion = definition.Promotion{}
-		for i := range m.Streams {
-			m.Streams[i].Fenced = false
+		for i, st := range m.Streams {
+			m.Streams[i].Fenced = st.Fenced && !m.Promotion.Covers(st.Name)
 		}
+		m.Promotion = definition.Promotion{}
 		return nil
 	})
 }

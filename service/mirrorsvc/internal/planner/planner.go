@@ -50,6 +50,7 @@ type Planners struct {
 	board     *status.Board
 	standby   *standby.Standby
 	followers sync.Map // of *follower, by the stream.StreamID of its copy
+	checked   sync.Map // of cluster IDs, by the stream.StreamID of a copy; see checkClosed
 }
 
 // New registers the planners' peer call.
@@ -146,7 +147,10 @@ func (p *planner) follow(ctx context.Context) {
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if p.m.Phase != definition.Draining {
+	for _, warning := range p.m.Warnings() { // before a follower fetches a snapshot
+		p.env.Logger.Warn("a mirror is not secure", "mirror", p.m.Name, "reason", warning)
+	}
+	if p.m.Phase != definition.Draining || p.m.Promotion.Partial() {
 		running.Go(supervise.Func(ctx, func() {
 			for pause := time.Duration(0); retry.Sleep(ctx, pause); {
 				err := p.discover(ctx)
@@ -160,18 +164,19 @@ func (p *planner) follow(ctx context.Context) {
 	if len(p.m.Spec.LeaseTables) > 0 {
 		running.Go(supervise.Func(ctx, func() { p.followLeases(ctx) }))
 	}
+	running.Go(supervise.Func(ctx, func() { p.checkClosed(ctx) }))
 	followers := map[string]*follower{}
 	for ctx.Err() == nil {
 		m, pause := p.current(), listInterval
 		for _, st := range m.Streams {
 			if st.Stop == nil && followers[st.Name] == nil {
-				f := &follower{planner: p, name: st.Name, poke: wake.New()}
+				f := &follower{planner: p, name: st.Name, phase: m.PhaseOf(&st), poke: wake.New()}
 				followers[st.Name] = f
 				running.Go(supervise.Func(ctx, func() { f.run(ctx) }))
 			}
 		}
 		if m.Phase != definition.Following {
-			err := p.advance(ctx, m, followers)
+			err := p.advance(ctx, m.Promoting(), followers)
 			if err == nil {
 				return
 			}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
@@ -28,7 +29,8 @@ const errPendingShards = wait("the copy to reach the source's newest shards")
 // errSourceChanged means that a drained stream has been restarted or replaced while others were draining.
 var errSourceChanged = errors.New("the source has changed since it was drained")
 
-// advance stores the next phase of a planned promotion, or returns why it cannot yet.
+// advance stores the next phase of a planned promotion, or returns why it cannot yet. m has only the
+// streams of the promotion.
 func (p *planner) advance(ctx context.Context, m *definition.Mirror, followers map[string]*follower) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -46,6 +48,9 @@ func (p *planner) advance(ctx context.Context, m *definition.Mirror, followers m
 		if *verdict != nil {
 			return fmt.Errorf("stream %s: %w", st.Name, *verdict)
 		}
+		if !p.closedChecked(st.Name) {
+			return wait("the closed shards of stream " + st.Name + " to be compared with the source's")
+		}
 	}
 	var err error
 	next := definition.Committing
@@ -62,11 +67,11 @@ func (p *planner) advance(ctx context.Context, m *definition.Mirror, followers m
 	}
 	return p.enter(ctx, next, func(stored *definition.Mirror) error {
 		same := func(a, b definition.Stream) bool { return a.Name == b.Name && (a.Stop == nil) == (b.Stop == nil) }
-		if !slices.EqualFunc(stored.Streams, m.Streams, same) {
+		if !slices.EqualFunc(stored.Promoting().Streams, m.Streams, same) {
 			return wait("a stream that has just changed")
 		}
 		for i, st := range stored.Streams {
-			if next == definition.Draining && st.Stop == nil {
+			if next == definition.Draining && st.Stop == nil && stored.Promotion.Covers(st.Name) {
 				stored.Streams[i].Fenced, stored.Streams[i].Epoch = true, followers[st.Name].epoch.Load()
 			}
 		}
@@ -80,7 +85,7 @@ func (p *planner) enter(ctx context.Context, next definition.Phase, edit func(*d
 		return edit(m)
 	})
 	if err == nil {
-		p.env.Logger.Info("a mirror has entered a new phase", "mirror", p.m.Name, "phase", next)
+		p.env.Logger.Info("a mirror has entered a new phase", "mirror", p.m.Name, "phase", next, "streams", cmp.Or(strings.Join(p.m.Promotion.Streams, ","), "all"))
 	}
 	return err
 }
@@ -92,18 +97,40 @@ func (p *planner) finishCatchingUp(ctx context.Context, m *definition.Mirror) er
 	if err := p.discover(ctx); err != nil && !definition.HasCode(err, stream.CodeLimitExceeded) {
 		return err
 	}
-	if err := p.checkWriters(ctx, m); err != nil {
+	if err := p.checkWriters(ctx, p.withRemaining(m)); err != nil {
 		return err
 	}
 	// A table that cannot be copied must show before a source is stopped.
-	if _, err := p.CopyLeases(ctx, m, p.source); err != nil {
+	if err := p.copyFinalLeases(ctx, m); err != nil {
 		return err
 	}
 	return p.checkCaughtUp(ctx, m) // those calls took time
 }
 
+// withRemaining adds the streams that a partial promotion leaves at the source to its view of the mirror. They
+// are marked as stopped, as all streams are that do not switch.
+func (p *planner) withRemaining(promoting *definition.Mirror) *definition.Mirror {
+	m := *promoting
+	m.Streams = slices.Clone(m.Streams)
+	for _, st := range p.current().Streams {
+		if !st.Left() && !m.Promotion.Covers(st.Name) {
+			st.Stop = &definition.Stop{}
+			m.Streams = append(m.Streams, st)
+		}
+	}
+	return &m
+}
+
+// copyFinalLeases copies the lease tables of a promotion. A multi-stream table can also name other streams.
+func (p *planner) copyFinalLeases(ctx context.Context, promoting *definition.Mirror) error {
+	m := *promoting
+	m.Streams = p.current().Streams
+	_, err := p.CopyLeases(ctx, &m, p.source)
+	return err
+}
+
 func (p *planner) finishDraining(ctx context.Context, m *definition.Mirror, followers map[string]*follower) error {
-	if _, err := p.CopyLeases(ctx, m, p.source); err != nil {
+	if err := p.copyFinalLeases(ctx, m); err != nil {
 		return err
 	}
 	if err := p.env.Broker.Cluster().ReadBarrier(ctx); err != nil {
@@ -154,12 +181,12 @@ func (p *planner) checkCaughtUp(ctx context.Context, m *definition.Mirror) error
 // checkSource returns an error if the state of the source does not suit the mirror's phase.
 func (f *follower) checkSource() error {
 	switch state := f.remote.Role.State; {
-	case f.m.Phase != definition.Draining && state == mirror.Stopped:
+	case f.phase != definition.Draining && state == mirror.Stopped:
 		return errors.New(`another promotion has stopped the source; mirror the new primary or, if there is none, run "runnel mirror allow-writes" at the source`)
-	case f.m.Phase != definition.CatchingUp:
+	case f.phase != definition.CatchingUp:
 		return nil
 	case state == mirror.Copying:
-		return errors.New("the source is itself a copy; promote its mirror first, or force this promotion")
+		return errors.New("the source is itself a copy; promote its mirror first, or promote this stream alone with --stream and --force")
 	case f.plan.PendingShards > 0:
 		return errPendingShards
 	}

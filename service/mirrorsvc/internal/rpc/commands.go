@@ -1,21 +1,17 @@
 package rpc
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/auth/awsarn"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
-	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/connect"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/definition"
 	"github.com/runnel-io/runnel/stream"
 )
-
-const minQuiet, defaultQuiet, maxQuiet = time.Second, 10 * time.Second, 24 * time.Hour
 
 func (s *Server) audit(ctx context.Context, name string) {
 	if definition.CheckName(name) == nil {
@@ -50,7 +46,7 @@ func errPromoted(m *definition.Mirror) error {
 func (s *Server) PauseMirror(ctx context.Context, req *runnelv1.PauseMirrorRequest) (*runnelv1.PauseMirrorResponse, error) {
 	return &runnelv1.PauseMirrorResponse{}, s.command(ctx, req.GetName(), func(m *definition.Mirror) error {
 		switch {
-		case m.Phase.Committed():
+		case m.Ended():
 			return errPromoted(m)
 		case m.Phase != definition.Following:
 			return inUse(m, "is being promoted; abort the promotion first")
@@ -68,21 +64,21 @@ func (s *Server) ResumeMirror(ctx context.Context, req *runnelv1.ResumeMirrorReq
 		s.Store.Unpause(m)
 		if m.Phase == definition.Following || m.Phase == definition.CatchingUp {
 			// The planner finds these again if the source has them.
-			m.Streams = slices.DeleteFunc(m.Streams, func(st definition.Stream) bool { return s.Store.Copy(m, st.Name) == nil })
+			m.Streams = slices.DeleteFunc(m.Streams, func(st definition.Stream) bool { return !st.Left() && s.Store.Copy(m, st.Name) == nil })
 			if err := m.Add(slices.DeleteFunc(slices.Clone(m.Spec.Streams), definition.IsPattern)); err != nil {
 				return err
 			}
 		}
-		restart(m, func(*definition.Stop) bool { return true })
+		restart(m, func(*definition.Stream) bool { return true })
 		return nil
 	})
 }
 
 // restart tries some stopped streams again. One that a promotion has left out stays out, because an abort
 // would not know to restart its source.
-func restart(m *definition.Mirror, which func(*definition.Stop) bool) {
+func restart(m *definition.Mirror, which func(*definition.Stream) bool) {
 	for i, st := range m.Streams {
-		if st.Stop != nil && which(st.Stop) && (m.Phase != definition.Draining || st.Fenced) {
+		if st.Stop != nil && !st.Left() && which(&st) && (m.PhaseOf(&st) != definition.Draining || st.Fenced) {
 			m.Streams[i].Stop = nil
 		}
 	}
@@ -102,52 +98,6 @@ func (s *Server) AcknowledgeMirrorGaps(ctx context.Context, req *runnelv1.Acknow
 	})
 }
 
-func (s *Server) PromoteMirror(ctx context.Context, req *runnelv1.PromoteMirrorRequest) (*runnelv1.PromoteMirrorResponse, error) {
-	want := definition.Promotion{Forced: req.GetForce(), QuietMs: cmp.Or(req.GetQuietMs(), defaultQuiet.Milliseconds()), StartedMs: s.Env.Now().UnixMilli()}
-	if want.QuietMs < minQuiet.Milliseconds() || want.QuietMs > maxQuiet.Milliseconds() {
-		return nil, stream.Errorf(stream.CodeValidation, "the quiet time must be between 1 second and 24 hours, not %d ms", want.QuietMs)
-	}
-	return &runnelv1.PromoteMirrorResponse{}, s.command(ctx, req.GetName(), func(m *definition.Mirror) error {
-		switch {
-		case m.Phase.Committed() && !s.Store.Paused(m):
-			return resource.ErrUnchanged
-		case want.Forced:
-			s.Store.Unpause(m)
-			m.Phase, m.Promotion = definition.Committing, want
-			return nil
-		case s.Store.Paused(m):
-			return inUse(m, "is paused; resume it, or force the promotion")
-		case m.Phase == definition.Aborting:
-			return inUse(m, "is still aborting a promotion; wait for that, or force the promotion")
-		case m.Phase != definition.Following:
-			m.Promotion.QuietMs = cmp.Or(req.GetQuietMs(), m.Promotion.QuietMs)
-			return nil
-		}
-		for i := range m.Streams {
-			if err := s.Store.Obstacle(m, &m.Streams[i]); err != nil {
-				return err
-			}
-		}
-		m.Phase, m.Promotion = definition.CatchingUp, want
-		return nil
-	})
-}
-
-func (s *Server) AbortMirrorPromotion(ctx context.Context, req *runnelv1.AbortMirrorPromotionRequest) (*runnelv1.AbortMirrorPromotionResponse, error) {
-	return &runnelv1.AbortMirrorPromotionResponse{}, s.command(ctx, req.GetName(), func(m *definition.Mirror) error {
-		switch {
-		case m.Phase.Committed():
-			return inUse(m, `has made its copies writable, which cannot be undone; use "runnel mirror reverse" to go back`)
-		case m.Phase == definition.CatchingUp || m.Phase == definition.Following:
-			m.Phase, m.Promotion = definition.Following, definition.Promotion{}
-		default:
-			s.Store.Unpause(m)
-			m.Phase = definition.Aborting
-		}
-		return nil
-	})
-}
-
 func (s *Server) AllowStreamWrites(ctx context.Context, req *runnelv1.AllowStreamWritesRequest) (*runnelv1.AllowStreamWritesResponse, error) {
 	if err := stream.CheckFullName(req.GetStream()); err != nil {
 		return nil, err
@@ -156,12 +106,28 @@ func (s *Server) AllowStreamWrites(ctx context.Context, req *runnelv1.AllowStrea
 	grpcapi.AuditAs(ctx, s.Env.Home.ARN(name))
 	local, err := s.Env.Broker.Mirrors().Describe(ctx, name)
 	if err == nil && local.Role.Epoch != 0 {
-		err = s.Env.Broker.Mirrors().AllowWrites(ctx, local.ID, "")
+		err = s.allowWrites(ctx, &local)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return &runnelv1.AllowStreamWritesResponse{}, s.Standby.Resume(ctx, name)
+}
+
+// allowWrites also promotes a copy that has outlived its mirror, as one does that is undeleted late.
+func (s *Server) allowWrites(ctx context.Context, local *mirror.Local) error {
+	all, err := s.Store.All(ctx)
+	if err != nil {
+		return err
+	}
+	owned := slices.ContainsFunc(all, func(m *definition.Mirror) bool { return m.ID == local.Role.Mirror && m.Phase != definition.Promoted })
+	if owned || local.Role.State != mirror.Copying {
+		return s.Env.Broker.Mirrors().AllowWrites(ctx, local.ID, "")
+	}
+	if err := s.Env.Broker.Mirrors().Promote(ctx, local.ID); err != nil {
+		return err
+	}
+	return s.Standby.Activate(ctx, local.Name)
 }
 
 func (s *Server) DeleteMirror(ctx context.Context, req *runnelv1.DeleteMirrorRequest) (*runnelv1.DeleteMirrorResponse, error) {
@@ -174,24 +140,33 @@ func (s *Server) DeleteMirror(ctx context.Context, req *runnelv1.DeleteMirrorReq
 		return nil, err
 	}
 	for _, st := range m.Streams {
-		if local := s.Store.Copy(m, st.Name); local != nil && m.Phase != definition.Promoted {
-			return nil, inUse(m, "has the copy "+local.Name+", which could never become writable; promote the mirror, or delete its copies first")
+		if local := s.Store.Copy(m, st.Name); local != nil && m.PhaseOf(&st) != definition.Promoted {
+			return nil, inUse(m, "has the copy "+local.Name+", which could never become writable; promote or drop its streams first")
 		}
 	}
 	if err := s.Store.Delete(ctx, m); err != nil {
 		return nil, err
 	}
 	resp := &runnelv1.DeleteMirrorResponse{}
+	if w := s.Store.KnownWatch(m.ID); w != nil {
+		resp.Watches = uint32(len(w.Streams))
+	}
 	if m.Phase == definition.Draining || m.Phase == definition.Aborting {
 		resp.Warnings = append(resp.Warnings, `an unfinished promotion may have stopped the source's streams; run "runnel mirror allow-writes" there`)
 	}
+	resp.Warnings = append(resp.Warnings, s.deregister(ctx, m)...)
+	return resp, nil
+}
+
+// deregister removes the consumers of m's streams at the source, and returns a warning if it cannot.
+func (s *Server) deregister(ctx context.Context, m *definition.Mirror) []string {
 	if s.Store.Restored(m) { // the original cluster may be using the consumer
-		return resp, nil
+		return nil
 	}
 	if err := s.Planners.Deregister(ctx, m); err != nil {
-		resp.Warnings = append(resp.Warnings, "consumer "+connect.ConsumerPrefix+m.ID+" may still be registered at the source: "+definition.Text(err))
+		return []string{"consumer " + connect.ConsumerPrefix + m.ID + " may still be registered at the source: " + definition.Text(err)}
 	}
-	return resp, nil
+	return nil
 }
 
 func (s *Server) CopyMirrorLeases(ctx context.Context, req *runnelv1.CopyMirrorLeasesRequest) (*runnelv1.CopyMirrorLeasesResponse, error) {

@@ -151,6 +151,10 @@ func (s *Server) connect(ctx context.Context, d *draft) (source *connect.Source,
 		_ = source.Close() // it has only read
 		return nil, err
 	}
+	for _, warning := range d.Warnings() { // "reverse" fetches snapshots before it responds
+		s.Env.Logger.Warn("a mirror is not secure", "mirror", d.Name, "reason", warning)
+		d.warnings = append(d.warnings, warning)
+	}
 	if d.Spec.FanOut {
 		d.warnings = append(d.warnings, "enhanced fan-out is not used, because reads over gRPC take nothing from the source's quotas")
 	}

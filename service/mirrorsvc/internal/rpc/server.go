@@ -17,7 +17,6 @@ import (
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/planner"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/standby"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/status"
-	"github.com/runnel-io/runnel/stream"
 )
 
 // Server implements runnelv1.MirrorServiceServer. All fields are required.
@@ -63,6 +62,9 @@ func (s *Server) GetMirror(ctx context.Context, req *runnelv1.GetMirrorRequest) 
 		if !req.GetShards() {
 			st.Shards = nil
 		}
+		if st.GetState() == runnelv1.MirrorState_MIRROR_STATE_DROPPED {
+			continue
+		}
 		var own []standby.Item
 		for _, item := range inventories[st.Name].NotMirrored {
 			if item.Name != "" {
@@ -80,8 +82,8 @@ func (s *Server) GetMirror(ctx context.Context, req *runnelv1.GetMirrorRequest) 
 // withStream returns a mirror that has the stream, unless that is "".
 func (s *Server) withStream(ctx context.Context, name, streamName string) (*definition.Mirror, error) {
 	m, err := s.Store.Get(ctx, name)
-	if err == nil && streamName != "" && m.Stream(streamName) == nil {
-		return nil, stream.Errorf(stream.CodeNotFound, "mirror %s has no stream %.200q", name, streamName)
+	if err == nil && streamName != "" {
+		_, err = named(m, []string{streamName})
 	}
 	return m, err
 }

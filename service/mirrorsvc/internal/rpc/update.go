@@ -34,15 +34,20 @@ func (s *Server) UpdateMirror(ctx context.Context, req *runnelv1.UpdateMirrorReq
 	if err != nil {
 		return nil, err
 	}
-	return &runnelv1.UpdateMirrorResponse{}, s.command(ctx, next.Name, func(m *definition.Mirror) error {
+	err = s.command(ctx, next.Name, func(m *definition.Mirror) error {
 		if m.ID != next.ID || m.SpecVersion != next.SpecVersion {
 			return stream.Errorf(stream.CodeUnavailable, "mirror %s has just changed; try again", m.Name)
 		}
+		next.Spec.LeaseTables = m.Spec.LeaseTables // a stream may have left with its tables
 		m.Spec, m.Runnel, m.SpecVersion = next.Spec, next.Runnel, m.SpecVersion+1
 		s.adopt(ctx, m)
-		restart(m, func(stop *definition.Stop) bool { return stop.Cause == definition.Encrypted })
+		restart(m, func(st *definition.Stream) bool { return st.Stopped(definition.Encrypted) })
 		return nil
 	})
+	if err == nil {
+		err = s.Store.EditWatch(ctx, next.ID, func(w *definition.Watch) { w.Connect(next) })
+	}
+	return &runnelv1.UpdateMirrorResponse{Warnings: next.Warnings()}, err
 }
 
 func replace[T any](field, value *T) {

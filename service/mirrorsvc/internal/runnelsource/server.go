@@ -51,6 +51,7 @@ type server struct {
 	mu sync.Mutex
 	// identities saves each call a Describe, whose cost grows with the number of shards.
 	identities map[stream.StreamID]string
+	promotions map[stream.StreamID]promotion
 }
 
 const maxCachedIdentities = 10_000
@@ -58,7 +59,7 @@ const maxCachedIdentities = 10_000
 func newServer(env *service.Env, cfg ServerConfig) *server {
 	return &server{
 		cfg: cfg, env: env, broker: env.Broker, memory: env.Memory.Share(memory.MirrorSources),
-		process: rand.Uint64() | 1, identities: map[stream.StreamID]string{},
+		process: rand.Uint64() | 1, identities: map[stream.StreamID]string{}, promotions: map[stream.StreamID]promotion{},
 	}
 }
 
@@ -66,6 +67,7 @@ func newServer(env *service.Env, cfg ServerConfig) *server {
 func Register(r *service.Registry, env *service.Env, cfg ServerConfig) {
 	s := newServer(env, cfg)
 	mirrorv1.RegisterSourceServiceServer(r.GRPC(s.rules()), s)
+	env.Broker.Cluster().Health().Add(s.conditions)
 	r.HTTP(awsapi.Operation{Name: "GetMirrorPorts", Route: "GET " + portsPath, Public: true, Serve: s.servePorts})
 }
 
@@ -86,13 +88,14 @@ func (s *server) rules() grpcapi.Rules {
 	// These reads are free of quotas, so the right to read is not enough.
 	read := grpcapi.AllowStream(byStream, "kinesis:GetRecords", "runnel:MirrorStream")
 	return grpcapi.Rules{
-		mirrorv1.SourceService_Identify_FullMethodName:    list.Unaudited(),
-		mirrorv1.SourceService_ListStreams_FullMethodName: list.Unaudited().Bounded(16 << 10),
-		mirrorv1.SourceService_Describe_FullMethodName:    describe.Unaudited().Bounded(64 << 10),
-		mirrorv1.SourceService_GetProgress_FullMethodName: grpcapi.Allow(byStream, "runnel:MirrorStream").Unaudited().Bounded(64 << 10),
-		mirrorv1.SourceService_Read_FullMethodName:        read.Unaudited(),
-		mirrorv1.SourceService_Watch_FullMethodName:       read.Unaudited(),
-		mirrorv1.SourceService_SetWrites_FullMethodName:   grpcapi.Allow(byStream, "runnel:SetStreamWrites"),
+		mirrorv1.SourceService_Identify_FullMethodName:        list.Unaudited(),
+		mirrorv1.SourceService_ListStreams_FullMethodName:     list.Unaudited().Bounded(16 << 10),
+		mirrorv1.SourceService_Describe_FullMethodName:        describe.Unaudited().Bounded(64 << 10),
+		mirrorv1.SourceService_GetProgress_FullMethodName:     grpcapi.Allow(byStream, "runnel:MirrorStream").Unaudited().Bounded(64 << 10),
+		mirrorv1.SourceService_Read_FullMethodName:            read.Unaudited(),
+		mirrorv1.SourceService_Watch_FullMethodName:           read.Unaudited(),
+		mirrorv1.SourceService_SetWrites_FullMethodName:       grpcapi.Allow(byStream, "runnel:SetStreamWrites"),
+		mirrorv1.SourceService_ReportPromotion_FullMethodName: grpcapi.Allow(byStream, "runnel:MirrorStream").Unaudited().Bounded(1 << 10),
 		// Definitions can hold secrets, and can belong to other users than the stream.
 		mirrorv1.SourceService_GetStandby_FullMethodName: grpcapi.ForOperators("runnel:GetStandby").Unaudited().Bounded(64 << 10),
 		mirrorv1.SourceService_SetStandby_FullMethodName: grpcapi.ForOperators("runnel:SetStandby"),

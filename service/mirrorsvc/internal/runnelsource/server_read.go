@@ -238,7 +238,6 @@ func (c *cursor) explainMissingShard(ctx context.Context) (*mirrorv1.ReadRespons
 }
 
 func (c *cursor) diverged(problem string) error {
-	return stream.Errorf(stream.CodeForgotten, "%s of source stream %s %s, as after a restore from a backup; "+
-		"promote the copy with --force to keep its records, or delete it and mirror the stream again",
+	return stream.Errorf(stream.CodeForgotten, "%s of source stream %s %s, as after a restore from a backup",
 		stream.ShardName(c.at.Shard.Index), c.first.GetStream(), problem)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -20,6 +21,8 @@ const (
 	// progressTimeout keeps a data group without a leader from failing the whole status.
 	progressTimeout = 3 * time.Second
 	stopped         = runnelv1.MirrorState_MIRROR_STATE_STOPPED
+	promoted        = runnelv1.MirrorState_MIRROR_STATE_PROMOTED
+	dropped         = runnelv1.MirrorState_MIRROR_STATE_DROPPED
 )
 
 // view is everything that a status is computed from, except the state of the shards.
@@ -28,6 +31,7 @@ type view struct {
 	Report
 	m     *definition.Mirror
 	marks definition.Marks
+	watch *definition.Watch // may be nil
 	nowMs int64
 }
 
@@ -45,19 +49,23 @@ func (b *Board) view(ctx context.Context, m *definition.Mirror) (*view, error) {
 	if err == nil {
 		err = b.env.Broker.Cluster().ReadBarrier(ctx)
 	}
+	if err == nil {
+		_, err = b.store.AllWatches(ctx)
+	}
 	// Taking the time first keeps a slow node from adding to the lag of the others.
-	return &view{Board: b, m: m, marks: marks, nowMs: b.env.Now().UnixMilli(), Report: b.Gather(ctx, m)}, err
+	return &view{Board: b, m: m, marks: marks, watch: b.store.KnownWatch(m.ID), nowMs: b.env.Now().UnixMilli(), Report: b.Gather(ctx, m)}, err
 }
 
 func (v *view) mirror(ctx context.Context) *runnelv1.Mirror {
 	m := v.m
 	out := &runnelv1.Mirror{
-		Name: m.Name, Spec: m.Spec.Message(), CreatedMs: m.CreatedMs, State: v.state(), Standby: m.Runnel != nil, PausedByRestore: v.store.Restored(m),
+		Name: m.Name, Spec: m.Spec.Message(), CreatedMs: m.CreatedMs, State: v.state(m.Phase), Standby: m.Runnel != nil, PausedByRestore: v.store.Restored(m),
 		Problem: v.Plan.Problem, StreamCount: uint32(len(m.Streams)), Streams: v.streams(ctx), Progress: &runnelv1.MirrorProgress{CaughtUp: true},
+		Warnings: v.warnings(),
 	}
-	running := slices.ContainsFunc(out.Streams, func(s *runnelv1.MirrorStream) bool { return s.GetState() != stopped })
+	running := slices.ContainsFunc(out.Streams, func(s *runnelv1.MirrorStream) bool { return s.GetState() != stopped && !left(s) })
 	for _, s := range out.Streams {
-		if s.GetState() != stopped || !running { // its lag would hide that of the others
+		if !left(s) && (s.GetState() != stopped || !running) { // its lag would hide that of the others
 			add(out.Progress, s.GetProgress())
 		} else {
 			out.Progress.CopiedRecords += s.GetProgress().GetCopiedRecords()
@@ -67,7 +75,8 @@ func (v *view) mirror(ctx context.Context) *runnelv1.Mirror {
 		}
 	}
 	finish(out.Progress)
-	if !running && len(m.Streams) > 0 && out.State == runnelv1.MirrorState_MIRROR_STATE_COPYING {
+	anyStopped := slices.ContainsFunc(out.Streams, func(s *runnelv1.MirrorStream) bool { return s.GetState() == stopped })
+	if !running && anyStopped && out.State == runnelv1.MirrorState_MIRROR_STATE_COPYING {
 		out.State = stopped
 	}
 	for _, g := range m.Gaps {
@@ -76,26 +85,41 @@ func (v *view) mirror(ctx context.Context) *runnelv1.Mirror {
 		}
 	}
 	for _, name := range m.Spec.LeaseTables {
-		if table, ok := v.Plan.Leases[name]; ok || !m.Phase.Committed() {
+		if table, ok := v.Plan.Leases[name]; ok || !m.Ended() {
 			out.LeaseTables = append(out.LeaseTables, table.Message(name))
 		}
 	}
-	if p := m.Promotion; m.Phase != definition.Following {
-		out.Promotion = &runnelv1.MirrorPromotion{Forced: p.Forced, StartedMs: p.StartedMs, FinishedMs: p.FinishedMs, WaitingFor: v.Plan.Waiting}
+	if m.Phase != definition.Following {
+		out.Promotion = promotion(&m.Promotion)
+		out.Promotion.WaitingFor = v.Plan.Waiting
 	}
 	return out
 }
 
-func (v *view) state() runnelv1.MirrorState {
+func promotion(p *definition.Promotion) *runnelv1.MirrorPromotion {
+	return &runnelv1.MirrorPromotion{Forced: p.Forced, StartedMs: p.StartedMs, FinishedMs: p.FinishedMs, Streams: p.Streams}
+}
+
+// left reports whether a stream has been promoted alone or dropped.
+func left(s *runnelv1.MirrorStream) bool { return s.GetPromotion() != nil || s.GetState() == dropped }
+
+func (v *view) warnings() []string {
+	if v.m.Ended() && !v.store.CanWatch() {
+		return []string{`no alarm is raised if the source takes puts too, because this cluster's upgrade is not finalized`}
+	}
+	return v.m.Warnings()
+}
+
+func (v *view) state(phase definition.Phase) runnelv1.MirrorState {
 	switch {
+	case phase == definition.Promoted:
+		return promoted
 	case v.store.Paused(v.m):
 		return runnelv1.MirrorState_MIRROR_STATE_PAUSED
-	case v.m.Phase == definition.Following:
+	case phase == definition.Following:
 		return runnelv1.MirrorState_MIRROR_STATE_COPYING
-	case v.m.Phase == definition.Aborting:
+	case phase == definition.Aborting:
 		return runnelv1.MirrorState_MIRROR_STATE_ABORTING
-	case v.m.Phase == definition.Promoted:
-		return runnelv1.MirrorState_MIRROR_STATE_PROMOTED
 	}
 	return runnelv1.MirrorState_MIRROR_STATE_PROMOTING
 }
@@ -117,15 +141,32 @@ func (v *view) streams(ctx context.Context) []*runnelv1.MirrorStream {
 }
 
 func (v *view) stream(ctx context.Context, st *definition.Stream) *runnelv1.MirrorStream {
-	plan, local, committed := v.Plan.Streams[st.Name], v.store.Copy(v.m, st.Name), v.m.Phase.Committed()
-	out := &runnelv1.MirrorStream{Name: st.Name, LocalName: v.store.LocalName(v.m, st.Name), State: v.state(), Problem: plan.Problem}
+	plan, local, committed := v.Plan.Streams[st.Name], v.store.Copy(v.m, st.Name), v.m.PhaseOf(st).Committed()
+	out := &runnelv1.MirrorStream{Name: st.Name, LocalName: v.store.LocalName(v.m, st.Name), State: v.state(v.m.PhaseOf(st)), Problem: plan.Problem}
 	switch {
+	case st.Promotion != nil:
+		out.Promotion, out.Note = promotion(st.Promotion), st.Stop.Message
+	case st.Stopped(definition.Dropped) && local == nil:
+		out.State, out.Progress = dropped, finish(&runnelv1.MirrorProgress{CaughtUp: true})
+		if !v.m.Ended() {
+			out.Note = fmt.Sprintf(`"runnel mirror resume %s --stream %s" copies it again`, v.m.Name, st.Name)
+		}
+		return out
 	case st.Retired():
-		out.State, out.Problem = stopped, "the source has no such stream; resume the mirror once it does"
+		out.State, out.Problem = stopped, "the source has no such stream; resume the mirror once it does, or drop the stream"
 	case st.Stop != nil && !committed:
-		out.State, out.Problem = stopped, st.Stop.Message+"; "+st.Stop.Remedy()
+		out.State, out.Problem = stopped, st.Stop.Message+"; "+v.m.Remedy(st)
 	case committed && local == nil && (st.Stop != nil || st.Copy == 0):
 		out.State, out.Problem = stopped, "it had no copy, so the promotion left it out"
+	case st.DeletedAtSource():
+		out.Note = st.Stop.Message
+	}
+	if out.Note != "" {
+		out.Note += "; its copy was promoted with the records that it had"
+	}
+	if watched := v.watch.Stream(st.Name); watched != nil && watched.AlarmMs != 0 {
+		problem, remedy := bothWritable(v.watch, watched)
+		out.Problem = problem + "; " + remedy
 	}
 	for _, g := range v.m.Gaps {
 		if g.Stream == st.Name {
@@ -136,17 +177,17 @@ func (v *view) stream(ctx context.Context, st *definition.Stream) *runnelv1.Mirr
 	}
 	out.Progress = &runnelv1.MirrorProgress{LagMs: max(0, v.nowMs-cmp.Or(v.marks[st.Copy], v.m.CreatedMs)), LagRecords: -1}
 	if local != nil {
-		out.Problem = cmp.Or(out.Problem, definition.Text(v.addShards(ctx, out, local, plan)))
+		out.Problem = cmp.Or(out.Problem, definition.Text(v.addShards(ctx, out, st, local, plan)))
 	}
 	if committed || st.Retired() {
-		out.Progress = v.final(st.Records)
+		out.Progress = v.final(st, st.Records)
 	}
 	finish(out.Progress)
 	return out
 }
 
 // addShards fills in the shards of a stream and their sum, and returns the first problem.
-func (v *view) addShards(ctx context.Context, out *runnelv1.MirrorStream, local *definition.Copy, plan StreamPlan) (problem error) {
+func (v *view) addShards(ctx context.Context, out *runnelv1.MirrorStream, st *definition.Stream, local *definition.Copy, plan StreamPlan) (problem error) {
 	progress, err := v.env.Broker.Mirrors().Progress(ctx, local.ID)
 	if err != nil {
 		return stream.Wrap(stream.CodeUnavailable, err, "cannot read the state of the copy")
@@ -161,7 +202,7 @@ func (v *view) addShards(ctx context.Context, out *runnelv1.MirrorStream, local 
 	}
 	for _, p := range progress {
 		if sh, ok := local.Shard(p.Shard); ok {
-			s := v.shard(sh, p, succeeded[int64(p.Shard)])
+			s := v.shard(st, sh, p, succeeded[int64(p.Shard)])
 			out.Shards = append(out.Shards, s)
 			add(out.Progress, finish(s.Progress))
 			if problem == nil && s.Problem != "" {
@@ -172,11 +213,11 @@ func (v *view) addShards(ctx context.Context, out *runnelv1.MirrorStream, local 
 	return problem
 }
 
-func (v *view) shard(sh definition.Shard, p mirror.Progress, succeeded bool) *runnelv1.MirrorShard {
+func (v *view) shard(st *definition.Stream, sh definition.Shard, p mirror.Progress, succeeded bool) *runnelv1.MirrorShard {
 	out := &runnelv1.MirrorShard{ShardId: sh.ID.Name(), Closed: p.Closed, LastCopied: place(definition.Numbered(sh, p.Copied))}
 	switch seen := v.Shards[sh.ID.Stream][p.Shard]; {
-	case v.m.Phase.Committed():
-		out.Progress = v.final(p.CopiedRecords)
+	case v.m.PhaseOf(st).Committed():
+		out.Progress = v.final(st, p.CopiedRecords)
 	case succeeded:
 		out.Progress = &runnelv1.MirrorProgress{CopiedRecords: p.Records, CaughtUp: true}
 	default:
@@ -194,8 +235,8 @@ func (v *view) shard(sh definition.Shard, p mirror.Progress, succeeded bool) *ru
 }
 
 // final is the progress after a promotion. Nobody knows what a forced one has left behind.
-func (v *view) final(records uint64) *runnelv1.MirrorProgress {
-	if v.m.Promotion.Forced {
+func (v *view) final(st *definition.Stream, records uint64) *runnelv1.MirrorProgress {
+	if cmp.Or(st.Promotion, &v.m.Promotion).Forced {
 		return &runnelv1.MirrorProgress{CopiedRecords: records, LagRecords: -1}
 	}
 	return &runnelv1.MirrorProgress{CopiedRecords: records, CaughtUp: true}

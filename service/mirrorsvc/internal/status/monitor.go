@@ -48,10 +48,10 @@ func (b *Board) observe(ctx context.Context, m *definition.Mirror, last observat
 	marks := definition.Marks{}
 	for i, s := range now.mirror.GetStreams() {
 		id := m.Streams[i].Copy
-		if marks[id] = v.marks[id]; id != 0 && len(s.GetShards()) > 0 && !m.Phase.Committed() {
+		if marks[id] = v.marks[id]; id != 0 && len(s.GetShards()) > 0 && !m.PhaseOf(&m.Streams[i]).Committed() {
 			marks[id] = v.nowMs - s.GetProgress().GetLagMs()
 		}
-		if s.Shards = nil; now.problem == "" && s.GetProblem() != "" && s.GetState() != stopped {
+		if s.Shards = nil; now.problem == "" && s.GetProblem() != "" && s.GetState() != stopped && !left(s) {
 			now.problem = "stream " + s.GetName() + ": " + s.GetProblem()
 		}
 	}
@@ -97,7 +97,9 @@ func (b *Board) Metrics() prometheus.Collector {
 		Items: func(yield func(sample, ...string)) {
 			for _, o := range b.observations() {
 				for _, s := range o.mirror.GetStreams() {
-					yield(sample{s, max(0, time.Since(o.at)-2*monitorInterval)}, o.mirror.GetName(), s.GetLocalName())
+					if !left(s) {
+						yield(sample{s, max(0, time.Since(o.at)-2*monitorInterval)}, o.mirror.GetName(), s.GetLocalName())
+					}
 				}
 			}
 		},
