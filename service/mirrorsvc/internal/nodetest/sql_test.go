@@ -423,3 +423,29 @@ func TestSQLStandbyRunsWithTheRolesOfItsCluster(t *testing.T) {
 		b.wantRows("roleless", nil)
 	})
 }
+
+func TestSQLInputAndOutputArePromotedTogether(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		for _, name := range []string{"orders", "passed", "other"} {
+			a.createStream(name, 1)
+		}
+		a.addApplication("pass", passThrough, sqlStream("orders"), sqlStream("passed"))
+		b.mirror("m", a, "*")
+		b.awaitApplication("pass", "standby")
+		promote := func(streams ...string) {
+			w.check(errOf(b.client.Mirrors().PromoteMirrorStreams(w.ctx, &runnelv1.PromoteMirrorStreamsRequest{Name: "m", Streams: streams})))
+		}
+		for alone, obstacle := range map[string]string{"orders": "pass writes to stream passed", "passed": "pass would stay at the source"} {
+			promote(alone)
+			b.awaitPromotionObstacle("m", obstacle)
+			w.check(b.abortPromotionOf("m", alone))
+			b.awaitStatus("m", "the abort has ended", func(m *runnelv1.Mirror) bool { return m.GetPromotion() == nil })
+		}
+		w.check(a.tryPutRows(orderRows(0, 10)))
+		promote("orders", "passed")
+		b.awaitRole("orders", mirror.Writable)
+		w.await("the new primary accepts puts", func() error { return b.tryPutRows(orderRows(10, 1)) })
+		b.wantRows("passed", orderRows(0, 11))
+	})
+}
