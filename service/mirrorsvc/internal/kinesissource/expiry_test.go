@@ -27,8 +27,8 @@ func TestGapsAfterARestart(t *testing.T) {
 		for i := range 6 {
 			consumer := []string{"", "fan-out"}[i%2]
 			o := awsmodel.Options{FirstEmptyPages: 2, KeepExpired: name == "source keeps old records", ExpiredNumbers: awsmodel.Outcome(i / 2)}
-			if name == "source dropped records" && o.ExpiredNumbers != awsmodel.Continue {
-				continue // no expiry explains those outcomes
+			if name == "source dropped records" && o.ExpiredNumbers == awsmodel.Stall {
+				continue // AWS is known to stall only after an expiry
 			}
 			t.Run(fmt.Sprint(name, "/", consumer, "/", o.ExpiredNumbers), func(t *testing.T) {
 				simulateWith(t, o, func(t *testing.T, f *model) {
@@ -89,6 +89,20 @@ func TestExpiryBeforeTheFirstRead(t *testing.T) {
 			if d := drain(t, f.open(s, oldest)); len(d.gaps) != c.gaps || d.records < c.least {
 				t.Errorf("%s: read %d records with the gaps %v", name, d.records, d.gaps)
 			}
+		})
+	}
+}
+
+func TestSubscriptionOutlivesItsContinuationNumber(t *testing.T) {
+	for _, outcome := range []awsmodel.Outcome{awsmodel.Continue, awsmodel.Reject, awsmodel.Stall} {
+		simulateWith(t, awsmodel.Options{ExpiredNumbers: outcome}, func(t *testing.T, f *model) {
+			f.put(1, 1)
+			time.Sleep(25 * time.Hour)
+			r := f.open(f.source(Config{Consumer: "mirror"}), oldest)
+			drain(t, r).expect(t, 0, 0)
+			r.feed.close()
+			f.put(2, 1)
+			drain(t, r).expect(t, 2, 0)
 		})
 	}
 }

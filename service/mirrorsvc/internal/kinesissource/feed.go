@@ -71,6 +71,15 @@ func (t *target) nearHorizon(arrivedMs int64) bool {
 	return arrivedMs < t.horizonMs(t.current.RetentionPeriodHours)+time.Minute.Milliseconds()
 }
 
+// stuck reports whether a read looks like one from a number that has expired. The API does not say what happens
+// then, and users report both an error and empty pages that never leave the start of the retention period.
+func (t *target) stuck(b *batch, err error) bool {
+	if err != nil {
+		return awsjson.Is(err, "InvalidArgument")
+	}
+	return b.scanning() && t.nearHorizon(t.sourceMs(time.Now())-*b.MillisBehindLatest)
+}
+
 func (t *target) send(ctx context.Context, operation string, in input) (*http.Response, error) {
 	response, err := t.source.client.Send(ctx, operation, in)
 	if err == nil {

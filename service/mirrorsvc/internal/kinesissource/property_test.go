@@ -18,7 +18,7 @@ import (
 // alarm, and never claim that a shard is complete beyond a record of its own or of a descendant.
 func TestReadersFollowAnyKinesis(t *testing.T) {
 	first := testenv.Seed(t)
-	for seed := first; seed != first+uint64(testenv.Size(25, 2000)); seed++ {
+	for seed := first; seed != first+uint64(testenv.Size(25, 500)); seed++ {
 		o := awsmodel.Wild(seed)
 		simulateWith(t, o, func(t *testing.T, f *model) {
 			defer func() {

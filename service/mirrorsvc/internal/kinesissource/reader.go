@@ -5,7 +5,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/runnel-io/runnel/internal/aws/awsjson"
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -129,17 +128,10 @@ func (r *reader) read(ctx context.Context) (page mirror.Page, err error) {
 	return page, err
 }
 
-// stranded reports whether the source cannot continue from a foreign number that has expired. The API does not say
-// what happens then, and users report both an error and empty pages that never leave the start of the retention.
+// stranded reports whether the source cannot continue from the last record, because its foreign number has expired.
 func (r *reader) stranded(b *batch, err error) bool {
 	mayHaveExpired := r.place.ArrivedMs < r.horizonMs(stream.MinRetentionHours)+time.Minute.Milliseconds()
-	switch {
-	case r.start() == "" || r.shard.CreatedSec != 0 || !mayHaveExpired:
-		return false
-	case err != nil:
-		return awsjson.Is(err, "InvalidArgument")
-	}
-	return b.scanning() && r.nearHorizon(r.sourceMs(time.Now())-*b.MillisBehindLatest)
+	return r.start() != "" && r.shard.CreatedSec == 0 && (err != nil || mayHaveExpired) && r.stuck(b, err)
 }
 
 // skipRead drops the records before target.last, which a feed that began at the oldest may still get.

@@ -49,6 +49,18 @@ func (s *subscriber) next(ctx context.Context) (*batch, error) {
 		s.close()
 		s.keep(0)
 	}
+	continued := s.at.token != ""
+	b, err := s.begin(ctx)
+	if continued && s.stuck(b, err) { // the continuation number may have expired
+		s.close()
+		s.at = bookmark{}
+		return s.begin(ctx)
+	}
+	return b, err
+}
+
+// begin subscribes, and returns the first event.
+func (s *subscriber) begin(ctx context.Context) (*batch, error) {
 	err := s.subscribe(ctx)
 	if awsjson.Is(err, "ResourceInUse") { // another node had the shard a moment ago
 		err = s.subscribe(ctx)
