@@ -16,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/aws/awsjson"
 	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/node"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
@@ -135,6 +136,30 @@ func TestLargeNumbersNeedFormatVersion7(t *testing.T) {
 			t.Errorf("put %s after %s, and read %v", put, old, got)
 		}
 	})
+}
+
+func TestExpiryOvertakesAForeignCheckpoint(t *testing.T) {
+	for checkpoint, overtaken := range map[string]bool{"5": true, "700": false} {
+		simulate(t, func(t *testing.T, w *world) {
+			s := w.site(1)
+			id, err := s.copyNumbers("5", "60")
+			w.check(err)
+			w.skip(2 * time.Hour)
+			last := mirror.Place{Position: 2, Number: "60"}
+			later := mirror.Record{Record: stream.Record{PartitionKey: "k"}, Number: "700", ArrivedMs: w.now().UnixMilli()}
+			w.check(errOf(s.broker().Mirrors().Append(w.ctx, mirror.Append{Shard: stream.ShardID{Stream: id}, After: last, Records: []mirror.Record{later}})))
+			w.check(s.broker().Mirrors().Promote(w.ctx, id))
+			s.createAppTable()
+			s.work(checkpoint)
+			w.skip(22*time.Hour - 4*time.Minute) // the leases are listed once records are about to expire
+			time.Sleep(time.Minute)
+			w.skip(time.Hour)
+			time.Sleep(2 * time.Minute)
+			if got := s.alarms(health.ExpiredUnread); strings.Contains(got, "KCL application app") != overtaken || strings.Contains(got, "could not be determined") {
+				t.Errorf("with checkpoint %s, the alarms are %q", checkpoint, got)
+			}
+		})
+	}
 }
 
 func TestMirrorContinuesAfterExpiredGenerations(t *testing.T) {

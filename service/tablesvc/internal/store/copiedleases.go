@@ -5,6 +5,7 @@ package store
 import (
 	"context"
 	"maps"
+	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
@@ -19,30 +20,71 @@ const (
 	maxProbes = 3
 )
 
-// locate returns the position of a checkpoint in a shard with foreign numbers.
-func (streams Streams) locate(ctx context.Context, s *metadata.Stream, sh *metadata.Shard, kind stream.FromKind, checkpoint string) (stream.Position, bool) {
+// locate returns the position of the record that a checkpoint names in a shard with foreign numbers. The
+// position of a number without a record would hide that the records after it have expired too.
+func (streams Streams) locate(ctx context.Context, s *metadata.Stream, sh *metadata.Shard, checkpoint string) (_ stream.Position, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, locateTimeout)
 	defer cancel()
-	at, err := streams.Locate(ctx, s.Name, sh.ID.Index, stream.From{Kind: kind, Sequence: checkpoint})
-	return at, err == nil
+	at, err := streams.Locate(ctx, s.Name, sh.ID.Index, stream.From{Kind: stream.AtSequence, Sequence: checkpoint})
+	if err != nil {
+		return 0, false
+	}
+	next, err := streams.Locate(ctx, s.Name, sh.ID.Index, stream.From{Kind: stream.AfterSequence, Sequence: checkpoint})
+	return next - 1, err == nil && at < next
 }
 
 func (l leases) mayBeForeign(sh *metadata.Shard) bool {
 	return sh.OriginStart != "" && mirror.ValidNumber(l[sh.ID.Index])
 }
 
-// withOwnNumbers replaces the foreign checkpoints that a stream can resolve by numbers of its own.
-func (l leases) withOwnNumbers(ctx context.Context, streams Streams, s *metadata.Stream) leases {
+// locatedLeases remembers the positions of foreign checkpoints, whose records expire before the first unread one.
+type locatedLeases struct {
+	byLease sync.Map // a located by leaseID
+}
+
+type leaseID struct {
+	table string
+	shard stream.ShardID
+}
+
+type located struct {
+	checkpoint string
+	at         stream.Position
+}
+
+// withOwnNumbers replaces the foreign checkpoints of a table by numbers of the stream's own, where it can.
+func (known *locatedLeases) withOwnNumbers(ctx context.Context, streams Streams, t *Table, s *metadata.Stream, l leases) leases {
 	own := maps.Clone(l)
 	for _, sh := range s.Shards() {
 		if !l.mayBeForeign(sh) {
 			continue
 		}
-		if next, ok := streams.locate(ctx, s, sh, stream.AfterSequence, l[sh.ID.Index]); ok {
-			own[sh.ID.Index] = stream.Sequence{CreatedSec: sh.CreatedSec, Position: next - 1, Shard: sh.ID.Index}.String()
+		key, checkpoint := leaseID{t.ID.String(), sh.ID}, l[sh.ID.Index]
+		value, _ := known.byLease.Load(key)
+		last, ok := value.(located)
+		if !ok || last.checkpoint != checkpoint {
+			if last.at, ok = streams.locate(ctx, s, sh, checkpoint); !ok {
+				continue
+			}
+			known.byLease.Store(key, located{checkpoint, last.at})
 		}
+		own[sh.ID.Index] = stream.Sequence{CreatedSec: sh.CreatedSec, Position: last.at, Shard: sh.ID.Index}.String()
 	}
 	return own
+}
+
+// forgetRemoved drops the checkpoints in shards that no longer exist.
+func (known *locatedLeases) forgetRemoved(m *metadata.Machine) {
+	for key := range known.byLease.Range {
+		id := key.(leaseID).shard
+		s, exists := m.StreamByID(id.Stream)
+		if exists {
+			_, exists = s.Shard(id.Index)
+		}
+		if !exists {
+			known.byLease.Delete(key)
+		}
+	}
 }
 
 // namesCopiedRecord reports whether a stream has a record with one of the first few checkpoints.
@@ -52,10 +94,8 @@ func (l leases) namesCopiedRecord(ctx context.Context, streams Streams, s *metad
 		if !l.mayBeForeign(sh) {
 			continue
 		}
-		if at, ok := streams.locate(ctx, s, sh, stream.AtSequence, l[sh.ID.Index]); ok {
-			if next, ok := streams.locate(ctx, s, sh, stream.AfterSequence, l[sh.ID.Index]); ok && at < next {
-				return true
-			}
+		if _, ok := streams.locate(ctx, s, sh, l[sh.ID.Index]); ok {
+			return true
 		}
 		if probes++; probes == maxProbes {
 			break

@@ -116,6 +116,7 @@ func (s *Store) LeaseReaders(ctx context.Context, streams Streams) ([]caps.Reade
 		return nil, nil
 	}
 	list := &leaseListing{readers: map[string][]caps.Reader{}, failed: map[string]error{}}
+	s.locatedLeases.forgetRemoved(streams.Metadata)
 	err := s.listLeases(ctx, streams, list)
 	return s.lastLeases.complete(list), err
 }
@@ -157,7 +158,7 @@ func (s *Store) listLeases(ctx context.Context, streams Streams, list *leaseList
 				found[t.ID.String()] = id
 			}
 			if source != nil {
-				l = l.withOwnNumbers(ctx, streams, source)
+				l = s.locatedLeases.withOwnNumbers(ctx, streams, t, source, l)
 				add(t, caps.Reader{Stream: source.ID, Next: l.positions(source)})
 				if r, ok := l.withoutPosition(source); ok {
 					if r.SinceMs = t.CreatedMs; of != (leaseSource{}) { // the stream may have joined an old table just now

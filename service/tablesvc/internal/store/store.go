@@ -52,11 +52,12 @@ type Config struct {
 type Store struct {
 	Counters Counters
 
-	cfg         Config
-	definitions recent.Map[tableName, *Table] // may be stale; nil for a deleted table
-	memory      *pools
-	captures    atomic.Pointer[[]CaptureStatus]
-	lastLeases  lastLeases
+	cfg           Config
+	definitions   recent.Map[tableName, *Table] // may be stale; nil for a deleted table
+	memory        *pools
+	captures      atomic.Pointer[[]CaptureStatus]
+	lastLeases    lastLeases
+	locatedLeases locatedLeases
 }
 
 // Counters count what this node has done since it started.

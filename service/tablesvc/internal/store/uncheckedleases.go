@@ -21,7 +21,7 @@ import (
 const lastLeasesLifetime = 30 * time.Minute
 
 // withoutPosition returns a reader of the shards whose leases name no position, as with LATEST, AT_TIMESTAMP
-// and numbers that a mirror has not reached. It returns false if there are none.
+// and the foreign numbers of expired records. It returns false if there are none.
 func (l leases) withoutPosition(s *metadata.Stream) (r caps.Reader, found bool) {
 	r = caps.Reader{Stream: s.ID, Next: map[uint32]stream.Position{}}
 	for _, sh := range s.Shards() {
