@@ -164,13 +164,13 @@ func TestShardsThatExpireUnread(t *testing.T) {
 		w.skip(25 * time.Hour)
 		time.Sleep(2 * time.Minute)
 		a.put("once", 5)
+		a.put("twice", 7)
 		b.resume("m")
 		w.awaitEqual(a, b, "once")
-		m := b.awaitStatus("m", "a lost generation of shards stops its stream", func(m *runnelv1.Mirror) bool { return m.GetStreams()[1].GetState() == stateStopped })
-		if len(m.GetStreams()[0].GetGaps()) != 1 || !strings.Contains(m.GetProblem(), "have expired") {
+		m := b.awaitStatus("m", "the records after a lost generation are copied", func(m *runnelv1.Mirror) bool { return m.GetProgress().GetCopiedRecords() == 12 })
+		if len(m.GetStreams()[0].GetGaps()) != 1 || len(m.GetStreams()[1].GetGaps()) == 0 || m.GetProblem() != "" {
 			t.Errorf("the status is %v", m)
 		}
-		w.wantError(b.beginPromotion("m", false), stream.CodeInUse, "blocks a planned promotion")
 	})
 }
 
