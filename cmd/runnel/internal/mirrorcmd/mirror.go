@@ -26,13 +26,14 @@ func New(std cli.Stdio) *cobra.Command {
 copies keep their shards, sequence numbers and arrival times, and are read-only until you promote them.
 
 Run these commands as an operator of the cluster that holds the copies.`,
-		Example: `  runnel mirror create move --from https://kinesis.eu-west-1.amazonaws.com --stream orders
+		Example: `  runnel mirror check --from https://kinesis.eu-west-1.amazonaws.com --stream orders
+  runnel mirror create move --from https://kinesis.eu-west-1.amazonaws.com --stream orders
   runnel mirror status move
   runnel mirror verify move
   runnel mirror promote move`,
 	}
 	for _, build := range []func(*command) *cobra.Command{
-		newCreate, newUpdate, newList, newStatus, newVerify, newPromote, newReverse, newPause, newResume, newDelete, newAcceptGaps, newSyncLeases,
+		newCheck, newCreate, newUpdate, newList, newStatus, newVerify, newPromote, newReverse, newPause, newResume, newDelete, newAcceptGaps, newSyncLeases,
 		newDrop, newWatches, newUnwatch,
 	} {
 		cmd.AddCommand(build(&command{Remote: remote.New(std, resource, "table", "json")}))

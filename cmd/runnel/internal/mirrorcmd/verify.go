@@ -4,22 +4,26 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/proto/runnel/wire"
 )
 
 func newVerify(c *command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "verify NAME", Short: "Compare the copies with their source, shard by shard",
 		Long: `Read both sides up to the last copied record of each shard, and compare their counts and checksums. Producers may keep
-writing. Records that have expired on either side are left out.
+writing. Records that have expired on either side are left out. Then prove that the checkpoints of the lease tables and
+of a standby's consumers lead to the right records in the copies.
 
 The command has no time limit, and takes about as long as the first copy did. The exit code is 0 if both sides are
-equal, 7 if a shard differs, and 3 if a stream could not be compared.`,
+equal, 7 if a shard differs or a checkpoint does not resolve, and 3 if a stream or a consumer could not be compared.`,
 		Example: "  runnel mirror verify move\n  runnel mirror verify standby --stream orders --output json",
 	}
 	only := cmd.Flags().String("stream", "", "verify only the stream with this `NAME` at the source")
@@ -28,19 +32,31 @@ equal, 7 if a shard differs, and 3 if a stream could not be compared.`,
 		if err := cli.CheckUTF8(*only); err != nil {
 			return err
 		}
+		ctx = metadata.AppendToOutgoingContext(ctx, wire.VerifyCheckpoints, "true")
 		call, err := c.api.VerifyMirror(ctx, &runnelv1.VerifyMirrorRequest{Name: c.name, Stream: *only})
 		if err != nil {
 			return err
 		}
-		shards, err := receive(c, call.Recv, func(done int) string { return "compared " + cli.Plural(done, "shard") })
+		all, err := receive(c, call.Recv, func(done int) string { return "compared " + cli.Plural(done, "shard") })
 		if err != nil {
 			return err
 		}
+		var shards, consumers []*runnelv1.VerifyMirrorResponse
+		for _, r := range all {
+			if r.GetConsumer() == "" {
+				shards = append(shards, r)
+			} else {
+				consumers = append(consumers, r)
+			}
+		}
 		summary, failure := verdict(shards)
+		if failure == nil {
+			summary, failure = checkpointVerdict(summary, consumers)
+		}
 		if c.JSON() {
-			err = cli.PrintJSON(c.Out, map[string]any{"equal": failure == nil, "shards": remote.Views(shards, view)})
+			err = cli.PrintJSON(c.Out, map[string]any{"equal": failure == nil, "shards": remote.Views(shards, view), "consumers": remote.Views(consumers, view)})
 		} else {
-			err = printSections(c.Out, comparisonSection(shards))
+			err = printSections(c.Out, comparisonSection(shards), checkpointSection(consumers))
 		}
 		return c.Done(cmp.Or(failure, err), "%s", summary)
 	})
@@ -73,6 +89,40 @@ func verdict(shards []*runnelv1.VerifyMirrorResponse) (summary string, _ error) 
 		summary += fmt.Sprintf("; the source has later records in %s", cli.Plural(pending, "shard"))
 	}
 	return summary, nil
+}
+
+// checkpointVerdict continues the summary of the shards.
+func checkpointVerdict(summary string, consumers []*runnelv1.VerifyMirrorResponse) (string, error) {
+	var wrong, skipped int
+	var resolved, pending uint64
+	for _, c := range consumers {
+		resolved, pending = resolved+uint64(c.GetCheckpoints()), pending+uint64(c.GetPendingCheckpoints())
+		if c.GetShardId() != "" {
+			wrong++
+		} else if c.GetProblem() != "" {
+			skipped++
+		}
+	}
+	switch {
+	case wrong > 0:
+		return "", &cli.Failure{Code: cli.ExitCorrupt, Err: fmt.Errorf("checkpoints of %s do not resolve in the copy", cli.Plural(wrong, "consumer"))}
+	case skipped > 0:
+		return "", &cli.Failure{Code: cli.ExitUnavailable, Err: fmt.Errorf("the checkpoints of %s could not be checked", cli.Plural(skipped, "consumer"))}
+	case pending > 0:
+		return fmt.Sprintf("%s; %s resolved, %d pending", summary, cli.Plural(resolved, "checkpoint"), pending), nil
+	case resolved > 0:
+		return fmt.Sprintf("%s; %s resolved", summary, cli.Plural(resolved, "checkpoint")), nil
+	}
+	return summary, nil
+}
+
+func checkpointSection(consumers []*runnelv1.VerifyMirrorResponse) *section {
+	table := newSection("STREAM", "CONSUMER", "RESOLVED", "PENDING", "PROBLEM")
+	for _, c := range consumers {
+		table.add(cli.Dash(c.GetStream()), c.GetConsumer(), cli.Number(uint64(c.GetCheckpoints())), cli.Number(uint64(c.GetPendingCheckpoints())),
+			cli.Dash(strings.TrimPrefix(c.GetProblem(), c.GetConsumer()+": ")))
+	}
+	return table
 }
 
 func comparisonSection(shards []*runnelv1.VerifyMirrorResponse) *section {

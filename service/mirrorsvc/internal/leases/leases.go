@@ -50,6 +50,8 @@ type Stream struct {
 	Name     string // at the source
 	Shards   []mirror.Shard
 	Progress []mirror.Progress
+	// NumberPrefix is as in mirror.Stream.
+	NumberPrefix string
 	// Expired, which may be nil, reports whether the source has dropped a shard that the copy lacks.
 	Expired func(shard uint32) bool
 }
@@ -83,6 +85,12 @@ type Checkpoint struct {
 	Value    string // a sequence number, or a word such as SHARD_END
 	HeldBack bool
 }
+
+// Finished reports whether the application has read the shard to its end.
+func (c Checkpoint) Finished() bool { return c.Value == shardEnd }
+
+// HasNumber reports whether the value must be a sequence number.
+func (c Checkpoint) HasNumber() bool { return !slices.Contains(words, c.Value) }
 
 // ErrMoved is the cause of the error for a table that an application has written to in this cluster.
 var ErrMoved = errors.New("an application has used it in this cluster, so it is no longer copied")
@@ -212,7 +220,8 @@ func (c *copier) readLocal(ctx context.Context) (result Result, _ error) {
 	for _, key := range slices.Sorted(maps.Keys(stored)) {
 		if of, index, err := copies.locate(key); err == nil && stored[key].isLease() && of.shards[index] != nil {
 			result.Leases++
-			result.add(Checkpoint{Lease: key, Stream: of.Name, Shard: index, Value: stored[key].text("checkpoint")})
+			value := stored[key].text("checkpoint")
+			result.add(Checkpoint{Lease: key, Stream: of.Name, Shard: index, Value: value, HeldBack: value == shardEnd && !of.shards[index].closed})
 		}
 	}
 	return result, nil

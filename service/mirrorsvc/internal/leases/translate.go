@@ -18,10 +18,13 @@ const (
 	shardEnd    = "SHARD_END"
 )
 
+var words = []string{trimHorizon, latest, atTimestamp, shardEnd}
+
 // copiedShard says how far a shard had been copied some time after a table was read. Foreign sequence
 // numbers are only compared.
 type copiedShard struct {
 	mirror.Shard
+	prefix string // of its own sequence numbers
 	last   string // the sequence number of its last record, if any
 	closed bool
 	// settled means that it has every record that arrived before the table was read, unless that had expired.
@@ -49,7 +52,7 @@ func indexCopies(streams []Stream, single string, readMs int64) copies {
 	for _, s := range streams {
 		c := &copiedStream{s, map[uint32]*copiedShard{}}
 		for _, shard := range s.Shards {
-			c.shards[shard.Index] = &copiedShard{Shard: shard}
+			c.shards[shard.Index] = &copiedShard{Shard: shard, prefix: s.NumberPrefix}
 		}
 		for _, p := range s.Progress {
 			shard := c.shards[p.Shard]
@@ -59,7 +62,7 @@ func indexCopies(streams []Stream, single string, readMs int64) copies {
 			shard.last, shard.closed, shard.intact = p.Copied.Number, p.Closed, p.Copied.Position != 0 && p.Copied.ArrivedMs > readMs-intactMs
 			shard.settled, shard.following = p.CompleteMs > readMs+mirror.MaxAheadMs, p.CompleteMs > readMs-followingLagMs
 			if shard.last == "" && p.Copied.Position != 0 {
-				shard.last = stream.Sequence{CreatedSec: shard.CreatedSec, Position: p.Copied.Position, ArrivedSec: p.Copied.ArrivedMs / 1000, Shard: p.Shard}.String()
+				shard.last = s.NumberPrefix + stream.Sequence{CreatedSec: shard.CreatedSec, Position: p.Copied.Position, ArrivedSec: p.Copied.ArrivedMs / 1000, Shard: p.Shard}.String()
 			}
 		}
 		all[s.Name] = c
@@ -154,14 +157,14 @@ func (c copies) translate(original, stored table) (table, Result, error) {
 // accepts is false if the shard cannot have issued a checkpoint.
 func (s *copiedShard) accepts(checkpoint string) bool {
 	switch {
-	case slices.Contains([]string{trimHorizon, latest, atTimestamp, shardEnd}, checkpoint):
+	case slices.Contains(words, checkpoint):
 		return true
 	case !mirror.ValidNumber(checkpoint), s.settled && s.intact && mirror.CompareNumbers(checkpoint, s.last) > 0:
 		return false
 	case s.StartNumber != "":
 		return mirror.CompareNumbers(checkpoint, s.StartNumber) >= 0 && (s.EndNumber == "" || mirror.CompareNumbers(checkpoint, s.EndNumber) <= 0)
 	}
-	own, err := stream.ParseSequence(checkpoint)
+	own, err := mirror.ParseOwn(s.prefix, checkpoint)
 	return err == nil && own.CreatedSec == s.CreatedSec && own.Shard == s.Index
 }
 

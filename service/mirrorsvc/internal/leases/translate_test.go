@@ -101,6 +101,11 @@ func TestTranslate(t *testing.T) {
 			t.Errorf("%s: got %s, %+v, %v", name, got, result, err)
 		}
 	}
+	orders.NumberPrefix = "10"
+	prefixed := func(p stream.Position) string { return strings.Replace(number(7, p), "=", "=10", 1) }
+	if got, _, err := indexCopies([]Stream{orders}, "", readMs).translate(tableOf(native, prefixed(6)), nil); !reflect.DeepEqual(got, tableOf(native, prefixed(5)+" checkpointSub=0")) {
+		t.Errorf("with a number prefix: got %s, %v", got, err)
+	}
 	for single, ok := range map[string]bool{"": false, "orders": true, "other": false} {
 		if _, _, err := indexCopies([]Stream{orders, {Name: "clicks"}}, single, readMs).locate(open); ok != (err == nil) {
 			t.Errorf("two streams, and the table is of %q: %v", single, err)

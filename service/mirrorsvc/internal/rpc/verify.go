@@ -28,15 +28,17 @@ func (s *Server) VerifyMirror(req *runnelv1.VerifyMirrorRequest, out runnelv1.Mi
 			if open.Kinesis != nil {
 				source = open.Kinesis.ForVerify()
 			}
+			proof := &checkpointProof{Server: s, m: m, source: open, send: out.Send}
 			for _, st := range m.Streams {
-				if req.GetStream() != "" && st.Name != req.GetStream() {
+				if req.GetStream() != "" && st.Name != req.GetStream() || req.GetStream() == "" && st.Stopped(definition.Dropped) {
 					continue
 				}
 				if err := s.verify(ctx, m, st.Name, source, out.Send); err != nil {
 					return err
 				}
+				proof.streams = append(proof.streams, st.Name)
 			}
-			return nil
+			return proof.run(ctx)
 		}))
 	})
 }

@@ -1,0 +1,108 @@
+package planner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/definition"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/leases"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/standby"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/verify"
+	"github.com/runnel-io/runnel/stream"
+)
+
+// secureCheckpoints copies the lease tables of a planned promotion, and returns an error unless every
+// checkpoint of the streams that it covers resolves in the copy.
+// Until a Runnel source has been drained, a checkpoint may be ahead.
+func (p *planner) secureCheckpoints(ctx context.Context, m *definition.Mirror) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	known := map[string][]leases.Checkpoint{}
+	for _, table := range m.Spec.LeaseTables {
+		result, _, err := p.copyTable(ctx, m, p.source, table)
+		if err != nil && !errors.Is(err, leases.ErrMoved) {
+			return err
+		}
+		cfg, err := p.LeaseCopy(ctx, m, p.source, table)
+		if err != nil {
+			return err
+		}
+		local, err := leases.ReadLocal(ctx, cfg)
+		if err != nil {
+			return err
+		}
+		known[table] = append(result.Checkpoints, local.Checkpoints...)
+	}
+	final := m.Phase == definition.Draining || m.Runnel == nil
+	return eachStream(ctx, m.Promoting(), func(ctx context.Context, st *definition.Stream) error {
+		local := p.store.Copy(m, st.Name)
+		if local == nil || st.Stop != nil { // a stopped copy will never get further
+			return nil
+		}
+		resolver := verify.NewResolver(p.env.Broker, local)
+		for _, table := range m.Spec.LeaseTables {
+			name, _, _ := strings.Cut(table, "=")
+			result, err := resolver.Leases(ctx, m, st.Name, "lease table "+name, known[table])
+			if err == nil {
+				err = unresolved(final, result)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if m.Phase != definition.Draining {
+			return nil
+		}
+		return p.proveStandby(ctx, m, st, local, resolver)
+	})
+}
+
+// proveStandby compares the consumers of a drained stream. Its follower has ended, but applications may
+// have read on at the source, so it applies their checkpoints once more if they differ.
+func (p *planner) proveStandby(ctx context.Context, m *definition.Mirror, st *definition.Stream, local *definition.Copy, resolver *verify.Resolver) error {
+	snapshot, err := p.source.Runnel.Snapshot(ctx, mirror.Stream{Name: st.Name, Identity: st.Identity})
+	if definition.HasCode(err, stream.CodeNotFound) {
+		return errSourceChanged
+	} else if err != nil {
+		return err
+	}
+	var s verify.Standby
+	if s.Source, err = standby.ConsumersIn(snapshot); err != nil || len(s.Source) == 0 {
+		return err
+	}
+	prove := func() (err error) {
+		if s.Local, err = p.standby.Consumers(ctx, local.Name); err != nil {
+			return err
+		}
+		results, err := resolver.Consumers(ctx, s)
+		return cmp.Or(err, unresolved(true, results...))
+	}
+	for _, c := range s.Source {
+		s.Mirrored = append(s.Mirrored, standby.Item{Kind: c.Kind, Name: c.Name})
+	}
+	if prove() == nil {
+		return nil
+	}
+	report, err := p.standby.Apply(ctx, standby.Target{Stream: local.Name, Mirror: m.ID, Owner: m.Owner}, snapshot)
+	if err = cmp.Or(err, report.Obstacle); err != nil {
+		return err
+	}
+	s.Mirrored = report.Mirrored // a group that has already moved here keeps its own checkpoints
+	return prove()
+}
+
+func unresolved(final bool, results ...verify.Checkpoints) error {
+	for _, r := range results {
+		if r.Problem != "" {
+			return fmt.Errorf("%s: %s", r.Consumer, r.Problem)
+		}
+		if final && r.Pending > 0 {
+			return fmt.Errorf("%s: %s", r.Consumer, r.Waiting)
+		}
+	}
+	return nil
+}
