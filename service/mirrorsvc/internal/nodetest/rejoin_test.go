@@ -1,6 +1,7 @@
 package nodetest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,8 +18,12 @@ import (
 )
 
 // reverseAll makes a former primary follow another site with the mirror "m".
-func (s *site) reverseAll(from *site) (all []*runnelv1.ReverseMirrorResponse, err error) {
-	call, err := s.client.Mirrors().ReverseMirror(s.ctx, &runnelv1.ReverseMirrorRequest{Name: "m", Spec: &runnelv1.MirrorSpec{From: from.grpcAddr(), Streams: []string{"*"}}})
+func (s *site) reverseAll(from *site) ([]*runnelv1.ReverseMirrorResponse, error) {
+	return s.reverseSome(s.ctx, from, "m", "*")
+}
+
+func (s *site) reverseSome(ctx context.Context, from *site, name string, streams ...string) (all []*runnelv1.ReverseMirrorResponse, err error) {
+	call, err := s.client.Mirrors().ReverseMirror(ctx, &runnelv1.ReverseMirrorRequest{Name: name, Spec: &runnelv1.MirrorSpec{From: from.grpcAddr(), Streams: streams}})
 	for err == nil {
 		var resp *runnelv1.ReverseMirrorResponse
 		if resp, err = call.Recv(); err == nil {

@@ -24,7 +24,9 @@ import (
 
 // TestSimulation mirrors a stream between two clusters of three nodes while it is written and resharded.
 // Each world has every fault once, and one more during its planned promotion. Every third world reads
-// through the Kinesis API, and every second promotes the stream alone, leaving another in the mirror. A single world, as in the quick tests, has only some of the faults.
+// through the Kinesis API, and the others then reverse the mirror and switch back, with a fault in each step.
+// Every second promotes the stream alone, leaving another in the mirror. A single world, as in the quick tests,
+// has only some of the faults.
 //
 // RUNNEL_SIM_MIRROR_WORLDS sets the number of worlds. Package seeded explains RUNNEL_SIM_SEED.
 func TestSimulation(t *testing.T) {
@@ -37,7 +39,11 @@ func TestSimulation(t *testing.T) {
 		}()
 		s := &simulation{world: newWorld(t, seed), overKinesis: seed%3 == 0, alone: seed%2 == 0, acknowledged: map[string]stream.Sequence{}}
 		s.run(worlds == 1)
-		tally, err := s.judge()
+		tally, err := s.judge("m")
+		if err == nil && !s.overKinesis {
+			s.switchBack()
+			tally, err = s.judge("back")
+		}
 		return func() (simTally, error) { return tally, err }
 	})
 	t.Log(tallies)
@@ -56,6 +62,7 @@ type simulation struct {
 	overKinesis    bool
 	alone          bool
 	acknowledged   map[string]stream.Sequence // by data; only the producer uses it until it has returned
+	batch          int                        // likewise
 }
 
 func (s *simulation) run(short bool) {
@@ -68,14 +75,8 @@ func (s *simulation) run(short bool) {
 	s.source.createStream(simOther, 1)
 	s.source.put(simStream, 20)
 	s.source.rescale(simStream, 4)
-	var users sync.WaitGroup
-	defer users.Wait()
-	ctx, stop := context.WithCancel(s.ctx)
+	stop := s.startUsers()
 	defer stop()
-	for _, user := range []func(context.Context, *rand.Rand){s.produce, s.reshard} {
-		rng := simcluster.Fork(s.rng)
-		users.Go(func() { user(ctx, rng) })
-	}
 	time.Sleep(3 * time.Second)
 	s.check(s.target.tryMirror("m", &runnelv1.MirrorSpec{From: s.source.httpURL(), Streams: []string{simStream, simOther}}))
 
@@ -89,7 +90,6 @@ func (s *simulation) run(short bool) {
 	}
 	if s.overKinesis {
 		stop()
-		users.Wait()
 	}
 	s.await("the promotion begins", func() error {
 		if s.alone {
@@ -104,6 +104,48 @@ func (s *simulation) run(short bool) {
 	s.suffer(faults[s.rng.IntN(len(faults))])
 	s.target.awaitStreamState("m", simStream, statePromoted)
 	time.Sleep(time.Second) // in which the source must go on rejecting the producer
+}
+
+// startUsers writes to the source and reshards it until stop is called.
+func (s *simulation) startUsers() (stop func()) {
+	var users sync.WaitGroup
+	ctx, cancel := context.WithCancel(s.ctx)
+	for _, user := range []func(context.Context, *rand.Rand){s.produce, s.reshard} {
+		rng := simcluster.Fork(s.rng)
+		users.Go(func() { user(ctx, rng) })
+	}
+	return func() {
+		cancel()
+		users.Wait()
+	}
+}
+
+// switchBack makes the old primary follow the new one, and promotes it again.
+func (s *simulation) switchBack() {
+	s.source, s.target, s.alone = s.target, s.source, false
+	defer s.startUsers()()
+	faults, id := s.faults(), s.target.broker().Incarnation(simStream)
+	reverse := func() error {
+		ctx, cancel := context.WithTimeout(s.ctx, 20*time.Second)
+		defer cancel()
+		return errOf(s.target.reverseSome(ctx, s.source, "back", simStream))
+	}
+	var interrupted sync.WaitGroup
+	interrupted.Go(func() { _ = reverse() }) // it is repeated below
+	s.wait(300 * time.Millisecond)
+	s.suffer(faults[s.rng.IntN(len(faults))])
+	interrupted.Wait()
+	s.await("the mirror is reversed", reverse)
+	s.suffer(faults[s.rng.IntN(len(faults))])
+	s.await("the promotion begins", func() error { return s.target.beginPromotion("back", false) })
+	s.source.awaitRole(simStream, mirror.Stopped)
+	s.wait(600 * time.Millisecond)
+	s.suffer(faults[s.rng.IntN(len(faults))])
+	s.target.awaitState("back", statePromoted)
+	if s.target.broker().Incarnation(simStream) != id {
+		s.t.Error("the old primary's stream has been replaced")
+	}
+	time.Sleep(time.Second)
 }
 
 func (s *simulation) wait(most time.Duration) { time.Sleep(time.Duration(s.rng.Int64N(int64(most)))) }
@@ -148,10 +190,10 @@ func (s *simulation) suffer(f simFault) {
 }
 
 func (s *simulation) produce(ctx context.Context, rng *rand.Rand) {
-	for batch := 0; retry.Sleep(ctx, time.Duration(rng.IntN(300))*time.Millisecond); batch++ {
+	for ; retry.Sleep(ctx, time.Duration(rng.IntN(300))*time.Millisecond); s.batch++ {
 		records := make([]client.Record, 1+rng.IntN(20))
 		for i := range records {
-			records[i] = client.Record{PartitionKey: fmt.Sprint(rng.IntN(100)), Data: fmt.Appendf(nil, "%d.%d", batch, i)}
+			records[i] = client.Record{PartitionKey: fmt.Sprint(rng.IntN(100)), Data: fmt.Appendf(nil, "%d.%d", s.batch, i)}
 		}
 		call, cancel := context.WithTimeout(ctx, 2*time.Second)
 		results, _ := s.source.client.PutBatch(call, simStream, records)
@@ -182,7 +224,7 @@ func (s *simulation) reshard(ctx context.Context, rng *rand.Rand) {
 }
 
 // judge compares the promoted copy with the source and with what the producer was told.
-func (s *simulation) judge() (tally simTally, _ error) {
+func (s *simulation) judge(name string) (tally simTally, _ error) {
 	s.awaitEqual(s.source, s.target, simStream) // neither side changes any more, but a group may lack a leader
 	var lines []string
 	s.await("the copy is readable", func() (err error) {
@@ -204,7 +246,7 @@ func (s *simulation) judge() (tally simTally, _ error) {
 			return tally, fmt.Errorf("record %s was acknowledged as %v, but the copy has %q", data, sequence, copied[data])
 		}
 	}
-	if s.target.status("m").GetUnacknowledgedGaps() > 0 {
+	if s.target.status(name).GetUnacknowledgedGaps() > 0 {
 		return tally, errors.New("the mirror reports a gap, but nothing has expired")
 	}
 	if tally.Records = len(s.acknowledged); tally.Records < 100 || s.fabric.Harmed() == 0 {
