@@ -108,7 +108,7 @@ func (c consumer) event(m *eventstream.Message, from *load.From, take func(*load
 	if err != nil {
 		return false, err
 	}
-	if next, err := stream.ParseSequence(p.continuation); err == nil {
+	if next, err := parseSequence(p.continuation); err == nil {
 		from.After = &next
 	}
 	return p.ended, take(p.chunk())

@@ -144,7 +144,7 @@ func putResultReader(r reader) func() client.PutResult {
 			res.Err = errorOf(code, message)
 			return res
 		}
-		res.Sequence, res.Err = stream.ParseSequence(sequence)
+		res.Sequence, res.Err = parseSequence(sequence)
 		return res
 	}
 }
@@ -188,7 +188,7 @@ func storedRecord(r reader) (rec client.StoredRecord) {
 	r.each(func(name string) {
 		switch name {
 		case "SequenceNumber":
-			rec.Sequence, _ = stream.ParseSequence(r.view()) // one that is no number of ours is 0
+			rec.Sequence, _ = parseSequence(r.view()) // one that is no number of ours is 0
 		case "PartitionKey":
 			rec.PartitionKey = r.text()
 		case "Data":
@@ -223,4 +223,10 @@ func errorOf(code, message string) error {
 		return stream.Errorf(known, "%s: %s", code, message)
 	}
 	return &stream.Error{Code: stream.CodeInternal, Message: fmt.Sprintf("%s: %s", code, message)}
+}
+
+// parseSequence drops the digits that a stream puts in front of its numbers once it has replaced a foreign source.
+func parseSequence(text string) (stream.Sequence, error) {
+	const ownDigits = 56
+	return stream.ParseSequence(text[max(0, len(text)-ownDigits):])
 }

@@ -186,6 +186,9 @@ func TestMirrorContinuesAfterExpiredGenerations(t *testing.T) {
 		if m := b.awaitStatus("m", "it has caught up", caughtUp); m.GetUnacknowledgedGaps() == 0 {
 			t.Errorf("no gap in %v", m)
 		}
+		if report := b.compareWith(a.asSource()); !report.Equal() {
+			t.Errorf("verify reports %+v", report)
+		}
 		b.promote("m", false)
 		want, errA := a.dump("s")
 		got, errB := b.dump("s")

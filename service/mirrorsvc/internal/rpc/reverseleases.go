@@ -29,17 +29,17 @@ func (s *Server) takeOverLeases(ctx context.Context, m *definition.Mirror, sourc
 		if err != nil {
 			return sourceError(m, err)
 		}
-		streams = append(streams, leases.Stream{Name: st.Name, Shards: remote.Shards})
+		streams = append(streams, leases.Stream{Name: st.Name, Shards: remote.Shards, NumberPrefix: remote.NumberPrefix})
 	}
 	tables, ctx := errgroup.WithContext(ctx) // each is watched for some seconds
 	for _, table := range m.Spec.LeaseTables {
-		tables.Go(func() error {
+		tables.Go(supervise.ErrFunc(ctx, func() error {
 			return leases.TakeOver(ctx, leases.Config{
 				Mirror: m.ID, Table: table, Streams: streams, Local: s.Env.AWS.As(supervise.Mirrors, m.Owner.Caller(m.Spec.Realm())),
 				Endpoint: cmp.Or(m.Spec.LeaseEndpoint, leases.EndpointFor(m.Spec.From)), Region: m.Spec.SourceRegion,
 				HTTP: source.HTTP, Credentials: source.Credentials,
 			})
-		})
+		}))
 	}
 	return tables.Wait()
 }

@@ -107,11 +107,15 @@ type pair struct {
 
 func (c *comparison) pairs() []*pair {
 	byIndex := map[int64]*pair{}
+	listed := func(index int64) bool { return byIndex[index] != nil && byIndex[index].remote != nil }
 	for _, s := range c.remote.Shards {
 		byIndex[int64(s.Index)] = &pair{index: s.Index, remote: &s, final: c.promoted}
 	}
 	for _, s := range c.local.Shards {
 		p := cmp.Or(byIndex[int64(s.Index)], &pair{index: s.Index})
+		if p.remote != nil && s.Parent >= 0 && !listed(p.remote.Parent) && !listed(p.remote.Adjacent) {
+			p.remote.Parent, p.remote.Adjacent = s.Parent, s.Adjacent // the copy may have passed over expired shards
+		}
 		if c.promoted && c.copied[s.Index].Position == 0 && (p.remote == nil || difference(&s, p.remote) != "") {
 			continue // from a reshard after the promotion
 		}
