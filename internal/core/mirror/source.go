@@ -21,7 +21,7 @@ type Budget interface {
 }
 
 // Reader reads one shard in order, and never returns a record of another stream with the same name.
-// One goroutine may use it. After an error it can only be closed.
+// One goroutine may use it. After an error it can only be closed, unless it has a method Resumable that returns true.
 type Reader interface {
 	// Next returns the next page, which is valid and charged to the Budget until the next call or Close.
 	// It paces itself, and returns an empty page about once a second while the shard is idle.

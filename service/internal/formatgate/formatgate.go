@@ -11,6 +11,9 @@ import (
 // version is metadata.VersionRepair, which services may not import.
 const version = 6
 
+// Version7 is metadata.VersionStrictAuth, for features that need more than Require does.
+const Version7 = 7
+
 // Require returns an error that names the feature, such as "a stack", unless the cluster has format version 6.
 func Require(ctx context.Context, c *cluster.Cluster, feature string) error {
 	return c.RequireVersion(ctx, version, feature)

@@ -12,7 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
-	"github.com/runnel-io/runnel/service/mirrorsvc/internal/awsmodel"
+	"github.com/runnel-io/runnel/internal/testkit/awsmodel"
 	"github.com/runnel-io/runnel/stream"
 )
 

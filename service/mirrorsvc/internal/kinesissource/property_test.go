@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/internal/testkit/awsmodel"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
-	"github.com/runnel-io/runnel/service/mirrorsvc/internal/awsmodel"
 	"github.com/runnel-io/runnel/stream"
 )
 

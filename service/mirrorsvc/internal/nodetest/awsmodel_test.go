@@ -17,9 +17,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 
 	"github.com/runnel-io/runnel/internal/aws/awsjson"
+	"github.com/runnel-io/runnel/internal/testkit/awsmodel"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
-	"github.com/runnel-io/runnel/service/mirrorsvc/internal/awsmodel"
 	"github.com/runnel-io/runnel/stream"
 )
 

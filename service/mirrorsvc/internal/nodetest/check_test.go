@@ -17,9 +17,9 @@ import (
 	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/delivery/secrets"
+	"github.com/runnel-io/runnel/internal/testkit/awsmodel"
 	"github.com/runnel-io/runnel/node"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
-	"github.com/runnel-io/runnel/service/mirrorsvc/internal/awsmodel"
 )
 
 // modelSource is a model of AWS on the simulated network, with the stream "s".

@@ -9,9 +9,9 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/internal/testkit/awsmodel"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/proto/runnel/wire"
-	"github.com/runnel-io/runnel/service/mirrorsvc/internal/awsmodel"
 	"github.com/runnel-io/runnel/stream"
 )
 

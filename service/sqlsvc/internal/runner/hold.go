@@ -75,11 +75,11 @@ func (r *Runner) runUnlessHeld(ctx context.Context, a *app.Application, lease *c
 	running, stop := context.WithCancel(ctx)
 	watched := make(chan struct{})
 	defer func() { stop(); <-watched }()
-	go supervise.Func(ctx, func() {
+	supervise.Go(ctx, func() {
 		defer close(watched)
 		defer stop()
 		r.awaitHoldChange(running, a, "")
-	})()
+	})
 	if err := r.runSession(running, a, lease); err != nil || running.Err() == nil {
 		return err
 	}

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/service/internal/formatgate"
 	"github.com/runnel-io/runnel/service/internal/mirrored"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
@@ -51,7 +51,7 @@ func (k *Kind) Export(ctx context.Context, s mirrored.Stream, r *mirrored.Resour
 		return mirrored.ErrOtherRealm
 	case a.Input.Source.Kind != app.Stream:
 		return errThroughDelivery
-	case k.env.Broker.Topology().Version < metadata.VersionStrictAuth:
+	case k.env.Broker.Topology().Version < formatgate.Version7:
 		return errNotFinalized
 	}
 	e := exported{

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/datakeys"
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/aws/envelope"
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/service/internal/formatgate"
 	"github.com/runnel-io/runnel/service/internal/mirrored"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/checkpoint"
@@ -38,7 +38,7 @@ type pendingState struct {
 
 // Import implements mirrored.Kind.
 func (k *Kind) Import(ctx context.Context, c *mirrored.Copy, r mirrored.Resource) ([]mirrored.Item, error) {
-	if err := k.env.Broker.Cluster().RequireVersion(ctx, metadata.VersionStrictAuth, feature); err != nil {
+	if err := k.env.Broker.Cluster().RequireVersion(ctx, formatgate.Version7, feature); err != nil {
 		return nil, err
 	}
 	old, err := k.find(ctx, c, r)

@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/service"
+	"github.com/runnel-io/runnel/service/internal/formatgate"
 	"github.com/runnel-io/runnel/service/internal/mirrored"
 	"github.com/runnel-io/runnel/service/internal/resource"
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/app"
@@ -214,7 +214,7 @@ func (k *Kind) accepts(name string) bool {
 
 // Adopt implements mirrored.Adopter. The application keeps its checkpoint until an import.
 func (k *Kind) Adopt(ctx context.Context, s mirrored.Stream, r mirrored.Resource) error {
-	if err := k.env.Broker.Cluster().RequireVersion(ctx, metadata.VersionStrictAuth, feature); err != nil {
+	if err := k.env.Broker.Cluster().RequireVersion(ctx, formatgate.Version7, feature); err != nil {
 		return err
 	}
 	a, err := k.manager.Apps.Update(ctx, k.key(r), func(a *app.Application) error {
