@@ -35,7 +35,7 @@ type Report struct {
 var neverMirrored = []Item{
 	{Kind: "functions", Reason: "deploy their code and settings to both clusters"},
 	{Kind: "direct-put delivery streams", Reason: "their records are in no mirrored stream"},
-	{Kind: "idempotent producers", Reason: "a batch with an unknown outcome that is sent again to the new primary can be stored twice"},
+	{Kind: "idempotent producers", Reason: "a batch with an unknown outcome that is sent again to the new primary fails, and the application must decide"},
 	{Kind: "SQL applications of an earlier release", Reason: "a source that lists none of its applications here cannot stop them, and their last output stays there; upgrade it first"},
 	{Kind: "tables, buckets and the catalog", Reason: "they belong to no stream; use backups and shared object storage"},
 	{Kind: "access keys, roles, encryption keys and secrets", Reason: "each cluster has its own; create them in both"},
