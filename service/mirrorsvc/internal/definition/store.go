@@ -234,5 +234,5 @@ func (s *Store) Obstacle(m *Mirror, st *Stream) error {
 	if st.Stop == nil || st.DeletedAtSource() || st.Stop.Cause != Encrypted && s.Copy(m, st.Name) == nil {
 		return nil
 	}
-	return stream.Errorf(stream.CodeInUse, "stream %s has stopped, which blocks a planned promotion: %s; %s", st.Name, st.Stop.Message, m.Remedy(st))
+	return stream.Errorf(stream.CodeInUse, "stream %s has stopped, which blocks a planned promotion until it is dropped or forced alone: %s; %s", st.Name, st.Stop.Message, m.Remedy(st))
 }

@@ -2,6 +2,7 @@ package nodetest
 
 import (
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -117,6 +118,16 @@ func TestOneStreamIsPromotedAndReversedAlone(t *testing.T) {
 		}
 		if lag := b.servers[0].metric(`runnel_mirror_lag_seconds{mirror="m",stream="s"}`); lag != -1 {
 			t.Errorf("the promoted stream has the lag %v", lag)
+		}
+		verification, err := b.client.Mirrors().VerifyMirror(w.ctx, &runnelv1.VerifyMirrorRequest{Name: "m"})
+		for err == nil {
+			var line *runnelv1.VerifyMirrorResponse
+			if line, err = verification.Recv(); err == nil && (line.GetStream() != "other" || line.GetProblem() != "") {
+				t.Errorf("the verification reports %v", line)
+			}
+		}
+		if !errors.Is(err, io.EOF) {
+			t.Error(err)
 		}
 		b.promote("m", false)
 		b.put("other", 1)

@@ -1,9 +1,7 @@
 package nodetest
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -13,6 +11,7 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/awsmodel"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -100,8 +99,7 @@ func TestAllowingWritesAfterAPlannedPromotionRaisesAnAlarm(t *testing.T) {
 func TestLateRecordsAtAKinesisSourceRaiseAnAlarm(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		a, b := w.site(1), w.consumerSite(1, blockGRPC, func(cfg *node.Config) {
-			dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return w.user.Dial(ctx, addr) }
-			cfg.Delivery.OwnBuckets, cfg.Delivery.HTTP = true, &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial}}
+			cfg.Delivery.OwnBuckets, cfg.Delivery.HTTP = true, &http.Client{Transport: w.transport()}
 		})
 		names := []string{"late", "resharded", "echoed", "early", "quiet"}
 		for _, name := range names {
@@ -130,5 +128,32 @@ func TestLateRecordsAtAKinesisSourceRaiseAnAlarm(t *testing.T) {
 		if got := b.watches(); len(got) != 3 {
 			t.Errorf("the watches are %v, want those with an alarm and the quiet one", got)
 		}
+	})
+}
+
+func TestTheWatchOfAnyKinesisIsCheapAndFindsALateRecord(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		o := awsmodel.Wild(w.rng.Uint64())
+		o.EmptyRun = min(o.EmptyRun, 4)
+		m := newMove(w, o, 1)
+		m.aws.Ago(time.Hour)
+		m.orders.Put("k", nil)
+		m.begin(false)
+		m.promote("m", false)
+		calls := func() (n int) {
+			for _, count := range m.aws.Calls() {
+				n += count
+			}
+			return n
+		}
+		time.Sleep(150 * time.Second)
+		before := calls()
+		time.Sleep(2 * time.Minute)
+		if n, alarms := calls()-before, m.alarms(health.MirrorBothWritable); n > 10 || alarms != "" {
+			t.Errorf("two idle minutes took %d calls, and the alarms are %q", n, alarms)
+		}
+		m.orders.Idle(0, 3)
+		m.orders.Put("k", nil)
+		m.awaitBothWritable("orders")
 	})
 }

@@ -47,7 +47,10 @@ func (s *Server) Register(r *service.Registry) {
 }
 
 func (s *Server) GetMirror(ctx context.Context, req *runnelv1.GetMirrorRequest) (*runnelv1.GetMirrorResponse, error) {
-	m, err := s.withStream(ctx, req.GetName(), req.GetStream())
+	m, err := s.Store.Get(ctx, req.GetName())
+	if err == nil && req.GetStream() != "" {
+		_, err = named(m, []string{req.GetStream()})
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -79,11 +82,18 @@ func (s *Server) GetMirror(ctx context.Context, req *runnelv1.GetMirrorRequest) 
 	return &runnelv1.GetMirrorResponse{Mirror: out}, err
 }
 
-// withStream returns a mirror that has the stream, unless that is "".
+// withStream returns a mirror that has the stream. For "", it leaves out the streams that have left a mirror
+// while it went on, because they need no longer equal their sources.
 func (s *Server) withStream(ctx context.Context, name, streamName string) (*definition.Mirror, error) {
 	m, err := s.Store.Get(ctx, name)
-	if err == nil && streamName != "" {
+	switch {
+	case err != nil:
+	case streamName != "":
 		_, err = named(m, []string{streamName})
+	default:
+		m.Streams = slices.DeleteFunc(m.Streams, func(st definition.Stream) bool {
+			return st.Left() && (st.Promotion == nil || st.Promotion.StartedMs != m.Promotion.StartedMs)
+		})
 	}
 	return m, err
 }
