@@ -208,7 +208,7 @@ func (n *node) translate(err error) error {
 			"the server at %s is not a Runnel with mirrors; for an older release, use its AWS endpoint as the source", n.address)
 	}
 	e, _ := errors.AsType[*stream.Error](wire.FromStatus(err))
-	code := e.Code
+	code, message := e.Code, e.Message
 	switch code {
 	case stream.CodeNotFound, stream.CodeInUse, stream.CodeValidation, stream.CodeFenced:
 	case stream.CodeAccessDenied:
@@ -216,11 +216,13 @@ func (n *node) translate(err error) error {
 			n.all.unsigned.Store(false)
 		}
 	case stream.CodeForgotten:
+		// Release 7b90a02 adds advice that would make all streams of the mirror writable on both sides.
+		message, _, _ = strings.Cut(message, "; promote the copy with --force")
 		code = stream.CodeInvalidArgument
 	default:
 		code = stream.CodeUnavailable
 	}
-	return stream.Errorf(code, "source %s: %.1000s", n.address, e.Message)
+	return stream.Errorf(code, "source %s: %.1000s", n.address, message)
 }
 
 func (ns *nodes) newNode(r route) (n *node, err error) {
