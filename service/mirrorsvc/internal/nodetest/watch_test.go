@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/testkit/awsmodel"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
-	"github.com/runnel-io/runnel/service/mirrorsvc/internal/awsmodel"
 	"github.com/runnel-io/runnel/stream"
 )
 

@@ -82,8 +82,8 @@ func (s *Server) GetMirror(ctx context.Context, req *runnelv1.GetMirrorRequest) 
 	return &runnelv1.GetMirrorResponse{Mirror: out}, err
 }
 
-// withStream returns a mirror that has the stream. For "", it leaves out the streams that have left a mirror
-// while it went on, because they need no longer equal their sources.
+// withStream returns a mirror that has the stream. For "", it shows as dropped the streams that were promoted
+// while the mirror went on, because their sources may have been reversed or deleted since.
 func (s *Server) withStream(ctx context.Context, name, streamName string) (*definition.Mirror, error) {
 	m, err := s.Store.Get(ctx, name)
 	switch {
@@ -91,9 +91,11 @@ func (s *Server) withStream(ctx context.Context, name, streamName string) (*defi
 	case streamName != "":
 		_, err = named(m, []string{streamName})
 	default:
-		m.Streams = slices.DeleteFunc(m.Streams, func(st definition.Stream) bool {
-			return st.Left() && (st.Promotion == nil || st.Promotion.StartedMs != m.Promotion.StartedMs)
-		})
+		for i, st := range m.Streams {
+			if st.Promotion != nil && st.Promotion.StartedMs != m.Promotion.StartedMs {
+				m.Streams[i].Stop = definition.ErrDropped
+			}
+		}
 	}
 	return m, err
 }

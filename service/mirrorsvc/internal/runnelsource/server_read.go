@@ -189,7 +189,7 @@ func (c *cursor) checkLastRecord(ctx context.Context) error {
 	last := broker.Place{Shard: c.at.Shard, Next: stream.Position(start.GetLastPosition())}
 	// A former primary's last record may have expired before this cluster could copy it.
 	s, ok := c.broker.Cluster().Metadata().StreamByID(last.Shard.Stream)
-	if last.Next == 0 || ok && start.GetLastArrivedMs() < s.HorizonMs(c.broker.Cluster().NowMs()) {
+	if last.Next == 0 || ok && start.GetLastArrivedMs() >= s.CreatedMs && start.GetLastArrivedMs() < s.HorizonMs(c.broker.Cluster().NowMs()) {
 		return nil
 	}
 	part, err := c.readPart(ctx, last, start.GetLastArrivedMs(), 1)
