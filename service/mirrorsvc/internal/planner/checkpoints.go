@@ -47,11 +47,11 @@ func (p *planner) secureCheckpoints(ctx context.Context, m *definition.Mirror) e
 		for _, table := range m.Spec.LeaseTables {
 			name, _, _ := strings.Cut(table, "=")
 			result, err := resolver.Leases(ctx, m, st.Name, "lease table "+name, known[table])
-			if err == nil {
-				err = unresolved(final, result)
-			}
 			if err != nil {
 				return err
+			}
+			if err := unresolved(final, result); err != nil {
+				return fmt.Errorf("%w; if that lasts, correct or delete the lease", err)
 			}
 		}
 		if m.Phase != definition.Draining {
