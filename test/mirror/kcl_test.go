@@ -85,16 +85,20 @@ func putAggregates(t testing.TB, c *kinesis.Client, first, end int) {
 
 // startWorker starts a worker of test/clients/kcl.
 func startWorker(t testing.TB, library string, multiStream bool, args ...string) *processes.Process {
-	dir, java := installed(t, "clients/kcl-"+library), thirdParty("java")
+	return spawnWorker(t, thirdParty("java"), library, append([]string{
+		fmt.Sprint("-DcheckpointMark=", kclRecord("", checkpointed)), fmt.Sprint("-DmultiStream=", multiStream), "Main",
+	}, args...)...)
+}
+
+// spawnWorker takes Java's properties, the class and its arguments.
+func spawnWorker(t testing.TB, java processes.Program, library string, args ...string) *processes.Process {
+	dir := installed(t, "clients/kcl-"+library)
 	if library != "v3" { // Their SDKs cannot parse the CBOR of kinesalite.
 		java = java.With("AWS_CBOR_DISABLE=true", "CBOR_ENABLED=false")
 	}
 	// A worker stops when its input ends, which a pipe that is also open for writing never does.
 	java.Wrapper = []string{"sh", "-c", `mkfifo "$0/input" && exec "$@" <>"$0/input"`, t.TempDir()}
-	return java.Spawn(t, append([]string{
-		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", dir + "/classes:" + dir + "/jars/*",
-		fmt.Sprint("-DcheckpointMark=", kclRecord("", checkpointed)), fmt.Sprint("-DmultiStream=", multiStream), "Main",
-	}, args...)...)
+	return java.Spawn(t, append([]string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", dir + "/classes:" + dir + "/jars/*"}, args...)...)
 }
 
 var recordEvent = regexp.MustCompile(`(?m)^record \S+ (\S+)\n`)

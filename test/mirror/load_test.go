@@ -22,6 +22,8 @@ import (
 type ledger struct {
 	t      testing.TB
 	stream string
+	record func(id int) (key, data string)
+	pause  time.Duration // between the puts of each producer
 
 	mu    sync.Mutex
 	sent  int
@@ -29,7 +31,12 @@ type ledger struct {
 }
 
 func newLedger(t testing.TB, stream string) *ledger {
-	return &ledger{t: t, stream: stream, acked: map[string]string{}}
+	return &ledger{t: t, stream: stream, record: noiseRecord, pause: 50 * time.Millisecond, acked: map[string]string{}}
+}
+
+func noiseRecord(id int) (key, data string) {
+	key = strconv.Itoa(id)
+	return key, key + ":" + testenv.NoiseText(key, 16+id%400)
 }
 
 // put makes one call, and returns an error unless all of its records are acknowledged.
@@ -40,8 +47,8 @@ func (l *ledger) put(c *kinesis.Client, count int) error {
 	l.mu.Unlock()
 	entries := make([]types.PutRecordsRequestEntry, count)
 	for i := range entries {
-		id := strconv.Itoa(first + i)
-		entries[i] = types.PutRecordsRequestEntry{PartitionKey: &id, Data: []byte(id + ":" + testenv.NoiseText(id, 16+(first+i)%400))}
+		key, data := l.record(first + i)
+		entries[i] = types.PutRecordsRequestEntry{PartitionKey: &key, Data: []byte(data)}
 	}
 	out, err := c.PutRecords(l.t.Context(), &kinesis.PutRecordsInput{StreamName: &l.stream, Records: entries})
 	if err != nil {
@@ -63,18 +70,25 @@ func (l *ledger) put(c *kinesis.Client, count int) error {
 func (l *ledger) produce(s *site) (stop func()) {
 	ctx, cancel := context.WithCancel(l.t.Context())
 	var producers sync.WaitGroup
-	for _, url := range s.URLs() {
-		c := kinesisClient(url, s.region, s.key)
+	for _, n := range s.Cluster {
+		c := s.kinesisAt(n)
 		producers.Go(func() {
 			for i := 0; ctx.Err() == nil; i++ {
 				_ = l.put(c, 1+i%8) // Failures show as a lack of progress.
-				retry.Sleep(ctx, 50*time.Millisecond)
+				retry.Sleep(ctx, l.pause)
 			}
 		})
 	}
 	stop = func() { cancel(); producers.Wait() }
 	l.t.Cleanup(stop)
 	return stop
+}
+
+// nextID returns an ID that is greater than those of all puts so far.
+func (l *ledger) nextID() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.sent
 }
 
 func (l *ledger) count() int {

@@ -3,8 +3,6 @@
 package mirror
 
 import (
-	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,9 +28,7 @@ func TestLosingASiteRunbook(t *testing.T) {
 		n.Stop()
 		n.Args = append(n.Args, "--local-operators=off")
 		n.Start()
-		file := filepath.Join(book.dir, name)
-		must(t, os.WriteFile(file+".json", fmt.Appendf(nil, `{"id": %q, "secret": %q}`, s.key.ID, s.key.Secret), 0o600))
-		must(t, os.WriteFile(file+".conf", fmt.Appendf(nil, "endpoint = %s\ntls-ca = %s\nkey = %s.json\n", s.Endpoint(), ca, name), 0o600))
+		s.writeConfig(book.dir, name, ca)
 	}
 	orders := newLedger(t, "orders")
 	follows := func(standby, primary *site) {

@@ -72,11 +72,22 @@ func scriptsOf(page string) map[string]string {
 // Exported variables carry over to the next call.
 func (b *runbook) follow(heading string) string {
 	b.t.Helper()
+	return b.run(heading, b.take(heading))
+}
+
+// take returns the commands under a heading, which the caller must run.
+func (b *runbook) take(heading string) string {
+	b.t.Helper()
 	script, ok := b.scripts[heading]
 	if !ok {
 		b.t.Fatalf("the runbook has no commands under %q", heading)
 	}
 	delete(b.pending, heading)
+	return script
+}
+
+func (b *runbook) run(heading, script string) string {
+	b.t.Helper()
 	r := b.shell.Run(b.t, "--norc", "-euo", "pipefail", "-c", "cd \"$0\"\n"+script+`export -p >"$BASH_ENV"`, b.dir)
 	must(b.t, r.Err())
 	b.t.Logf("%s\n%s%s", heading, r.Stdout, r.Stderr)

@@ -41,6 +41,7 @@ type site struct {
 	// The key and the region of the site's clients.
 	key    accessKey
 	region string
+	https  *http.Client // nil unless the AWS port has TLS
 }
 
 // newSite returns a site that has not started.
@@ -96,7 +97,17 @@ func (s *site) writeSecret(name string, value any) {
 	must(s.t, os.WriteFile(filepath.Join(s.secrets, name), text, 0o600))
 }
 
-func (s *site) kinesis() *kinesis.Client { return kinesisClient(s.Cluster[0].URL(), s.region, s.key) }
+func (s *site) kinesis() *kinesis.Client { return s.kinesisAt(s.Cluster[0]) }
+
+func (s *site) kinesisAt(n *processes.Node) *kinesis.Client {
+	c := kinesisClient(n.URL(), s.region, s.key)
+	if s.https == nil {
+		return c
+	}
+	return kinesis.New(c.Options(), func(o *kinesis.Options) {
+		o.BaseEndpoint, o.HTTPClient = new("https://"+n.HTTP), testenv.SDKClient{Client: s.https}
+	})
+}
 
 // kinesisClient returns a client that tries each call once, so that each put has one outcome.
 func kinesisClient(url, region string, key accessKey) *kinesis.Client {
