@@ -5,6 +5,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +20,7 @@ func newCreate(c *command) *cobra.Command {
 		Long: `Copy streams from their oldest records, and follow them. The copies get the same names, in the region of --region.
 A local stream is never overwritten. A pattern also matches streams that are created later.
 
-From a Runnel cluster, the mirror also follows consumer groups, queues, triggers and delivery streams.
+From a Runnel cluster, the mirror also follows consumer groups, queues, triggers, delivery streams and SQL applications.
 
 The nodes connect to the source, not this command. They use --secret or else their own AWS credentials.`,
 		Example: `  runnel mirror create move --from https://kinesis.eu-west-1.amazonaws.com --stream orders --lease-table billing
@@ -35,6 +36,7 @@ The nodes connect to the source, not this command. They use --secret or else the
 		if err := c.completeSpec(cmd, spec); err != nil {
 			return err
 		}
+		c.warnOfClearText(spec.From)
 		resp, err := c.api.CreateMirror(ctx, &runnelv1.CreateMirrorRequest{Name: c.name, Spec: spec})
 		if err != nil {
 			return err
@@ -70,6 +72,14 @@ func newUpdate(c *command) *cobra.Command {
 		c.warn(resp.GetWarnings())
 		return c.Done(err, "mirror %s updated", c.name)
 	})
+}
+
+// warnOfClearText precedes the call that makes the nodes fetch a Runnel's definitions. Only their response can say
+// whether they have found TLS.
+func (c *command) warnOfClearText(from string) {
+	if strings.HasPrefix(from, "grpc://") || !strings.Contains(from, "://") {
+		c.warn([]string{"the standby is about to receive the passwords of delivery destinations, and only a grpcs:// address guarantees TLS"})
+	}
 }
 
 func ifGiven[T any](cmd *cobra.Command, flag string, value T) *T {

@@ -24,6 +24,7 @@ reads the stream becomes a standby.
 
 A stream that has records which the promoted cluster lacks, as after a forced promotion, is replaced: the command exports
 those records, verifies the export and deletes the stream, and the mirror copies it again from its oldest record.
+After an upgrade, all streams are replaced until "runnel cluster finalize".
 
 The source must have a promoted copy of each stream. If the command is interrupted, repeat it.`,
 		Example: "  runnel mirror reverse standby --from grpcs://west.example.com:7070 --stream orders --secret west --export /mnt/exports",
@@ -40,8 +41,10 @@ The source must have a promoted copy of each stream. If the command is interrupt
 		if err := cmp.Or(c.completeSpec(cmd, req.Spec), cli.CheckUTF8(req.Export)); err != nil {
 			return err
 		}
+		c.warnOfClearText(req.Spec.From)
 		if !*yes {
-			warning := fmt.Sprintf("The streams %s at %s will become copies of those at %s. Any that differs from its source will be deleted and copied again.",
+			warning := fmt.Sprintf("The streams %s at %s will become copies of those at %s. "+
+				"Any that has diverged will be deleted and copied again, and so will all of them if this cluster has not been finalized since an upgrade.",
 				strings.Join(req.Spec.Streams, ", "), c.Config.Endpoint, req.Spec.From)
 			if err := cli.Confirm(ctx, c.In, c.Err, warning, c.name); err != nil {
 				return err

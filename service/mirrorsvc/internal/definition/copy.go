@@ -35,6 +35,12 @@ func (s *Store) Copy(m *Mirror, name string) *Copy {
 	return nil
 }
 
+// Holds reports whether a stream has a copy, or a local stream that "mirror reverse" has kept for the planner to make one of.
+func (s *Store) Holds(m *Mirror, st *Stream) bool {
+	kept := s.CopyByID(st.Copy)
+	return s.Copy(m, st.Name) != nil || kept != nil && kept.Role.State == mirror.Stopped
+}
+
 // CopyByID returns nil for a stream that is gone or is being deleted.
 func (s *Store) CopyByID(id stream.StreamID) *Copy {
 	found, ok := s.env.Broker.Cluster().Metadata().StreamByID(id)

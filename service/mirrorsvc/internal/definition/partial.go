@@ -4,11 +4,13 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/runnel-io/runnel/service/internal/formatgate"
 )
 
 // partialVersion is the format version that has partial promotions, dropped streams and watches. An older
 // node would promote the whole mirror, and would copy a stream again that has left it.
-const partialVersion = 7
+const partialVersion = formatgate.Version7
 
 // RequirePartial returns an error that names the feature unless all nodes can handle streams one by one.
 func (s *Store) RequirePartial(ctx context.Context, feature string) error {
@@ -75,8 +77,8 @@ func (m *Mirror) Leave(st *Stream, why *Stop) {
 	})
 }
 
-// Rejoin makes the mirror try a stopped or dropped stream again. Unless it has a copy, it starts anew.
-func (m *Mirror) Rejoin(st *Stream, hasCopy bool) {
+// Retry makes the mirror try a stopped or dropped stream again. Unless it has a copy, it starts anew.
+func (m *Mirror) Retry(st *Stream, hasCopy bool) {
 	m.Spec.LeaseTables = slices.Concat(m.Spec.LeaseTables, st.LeaseTables)
 	if st.Stop, st.LeaseTables = nil, nil; !hasCopy {
 		*st = Stream{Name: st.Name}

@@ -285,3 +285,41 @@ func TestSingleStreamsNeedFormatVersion7(t *testing.T) {
 		}
 	})
 }
+
+func TestTheApplicationOfADeletedStreamNeitherBlocksAPromotionNorRuns(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		a.createStream("orders", 1)
+		a.createStream("passed", 1)
+		a.addApplication("app", passThrough, sqlStream("orders"), sqlStream("passed"))
+		b.mirror("m", a, "*")
+		b.awaitApplication("app", "standby")
+		w.check(a.tryPutRows(orderRows(0, 10)))
+		a.wantRows("passed", orderRows(0, 10))
+		w.awaitEqual(a, b, "orders")
+		a.deleteStream("orders")
+		b.awaitStreamState("m", "orders", stateStopped)
+		if note := b.promote("m", false).GetStreams()[0].GetNote(); !strings.Contains(note, "SQL applications were deleted") {
+			t.Errorf("the note is %q", note)
+		}
+		w.check(b.tryPutRows(orderRows(10, 1)))
+		time.Sleep(10 * time.Second)
+		b.wantRows("passed", orderRows(0, 10))
+	})
+}
+
+func TestAnOutputIsNotPromotedUnderAnApplicationOfAnotherMirror(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		a.createStream("orders", 1)
+		a.createStream("passed", 1)
+		a.addApplication("app", passThrough, sqlStream("orders"), sqlStream("passed"))
+		b.mirror("in", a, "orders")
+		b.mirror("out", a, "passed")
+		b.awaitApplication("app", "standby")
+		w.check(b.beginPromotion("out", false))
+		b.awaitPromotionObstacle("out", "another mirror copies its input")
+		a.stopApplication("app")
+		b.awaitState("out", statePromoted)
+	})
+}

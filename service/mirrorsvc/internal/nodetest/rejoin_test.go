@@ -7,10 +7,12 @@ import (
 	"io"
 	"reflect"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/runnel-io/runnel/client/queue"
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
@@ -184,6 +186,53 @@ func TestReverseAfterAForcedPromotionKeepsOnlyWhatHasNotDiverged(t *testing.T) {
 		for _, name := range []string{"resharded", "same"} {
 			b.put(name, 5)
 			w.awaitEqual(b, a, name)
+		}
+	})
+}
+
+func TestReverseSavesWhatAShorterRetentionWouldRemove(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		a.createStream("s", 1)
+		a.put("s", 7)
+		b.mirror("m", a, "s")
+		b.takeOver(false)
+		w.check(a.client.SetRetention(w.ctx, "s", 48))
+		w.check(errOf(a.client.WaitActive(w.ctx, "s")))
+		w.skip(25 * time.Hour)
+		w.wantError(errOf(a.reverseFrom(b, &runnelv1.ReverseMirrorRequest{})), stream.CodeInvalidArgument, "--export")
+		if result, err := a.reverseFrom(b, &runnelv1.ReverseMirrorRequest{Export: t.TempDir()}); err != nil || !result.GetKept() || result.GetRecords() != 7 {
+			t.Fatal(result, err)
+		}
+		w.wantError(errOf(a.reverseAll(b)), stream.CodeInUse, "already the copy of another mirror")
+	})
+}
+
+func TestResumeRemembersAStreamThatHasYetToRejoin(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		a.createStream("s", 1)
+		a.put("s", 5)
+		b.mirror("m", a, "*")
+		b.takeOver(false)
+		id := a.broker().Incarnation("s")
+		var reversing sync.WaitGroup
+		defer reversing.Wait()
+		reversing.Go(func() { _, _ = a.reverseAll(b) }) // the checks below show its result
+		for errOf(a.client.Mirrors().GetMirror(w.ctx, &runnelv1.GetMirrorRequest{Name: "m"})) != nil {
+			time.Sleep(time.Millisecond)
+		}
+		w.link(a, b, testnet.Rejecting)
+		time.Sleep(time.Second)
+		if local, err := a.broker().Mirrors().Describe(w.ctx, "s"); err != nil || local.Role.State != mirror.Stopped {
+			t.Fatalf("the link was cut too late: %+v, %v", local.Role, err)
+		}
+		a.resume("m")
+		w.check(a.resumeStreams("m", "s"))
+		w.link(a, b, testnet.Up)
+		a.awaitRole("s", mirror.Copying)
+		if w.wantFollowed(b, a, "s"); a.broker().Incarnation("s") != id {
+			t.Error("the stream was replaced")
 		}
 	})
 }

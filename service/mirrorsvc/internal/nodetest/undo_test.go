@@ -84,6 +84,7 @@ func TestProtectionIsMirroredAndStopsAReversal(t *testing.T) {
 		w.check(a.client.SetProtected(a.ctx, "s", true))
 		b.awaitStream("s", func(info client.StreamInfo) bool { return info.Protected })
 		b.promote("m", true)
+		a.put("s", 1) // so the stream has diverged, and must be deleted
 		_, err := a.reverseFrom(b, &runnelv1.ReverseMirrorRequest{Export: t.TempDir()})
 		w.wantError(err, stream.CodeInvalidArgument, "is protected")
 		a.put("s", 1) // the reversal has not stopped its writes

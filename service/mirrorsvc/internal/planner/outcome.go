@@ -80,6 +80,12 @@ func (p *planner) promote(ctx context.Context, st *definition.Stream) error {
 	if local == nil {
 		return nil
 	}
+	// Nobody knows how far the consumers of a deleted stream have come, or whether they were deleted with it.
+	if st.DeletedAtSource() && !p.m.Promotion.Forced {
+		if err := p.standby.Discard(ctx, local.Name); err != nil {
+			return err
+		}
+	}
 	if err := p.env.Broker.Mirrors().Promote(ctx, local.ID); err != nil {
 		return err
 	}

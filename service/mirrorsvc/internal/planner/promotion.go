@@ -114,7 +114,7 @@ func (p *planner) withRemaining(promoting *definition.Mirror) *definition.Mirror
 	m.Streams = slices.Clone(m.Streams)
 	for _, st := range p.current().Streams {
 		if !st.Left() && !m.Promotion.Covers(st.Name) {
-			st.Stop = &definition.Stop{}
+			st.Stop = cmp.Or(st.Stop, &definition.Stop{})
 			m.Streams = append(m.Streams, st)
 		}
 	}

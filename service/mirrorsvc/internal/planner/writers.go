@@ -12,10 +12,10 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// write is an output of a standby, such as a SQL application, that reads one of the mirror's copies.
+// write is an output of a standby, such as a SQL application, that reads or writes one of the mirror's copies.
 type write struct {
 	by       string             // the kind and name of the standby
-	from, to *definition.Stream // to is nil if the mirror does not copy that stream
+	from, to *definition.Stream // nil for a stream that the mirror does not copy
 	local    string             // the full name of the output
 }
 
@@ -39,7 +39,8 @@ func (p *planner) writes(ctx context.Context, m *definition.Mirror) (all []write
 					w.to = &m.Streams[i]
 				}
 			}
-			if w.from != nil {
+			// The original of a standby whose input is gone writes nothing more.
+			if w.from != nil && !w.from.DeletedAtSource() || w.from == nil && w.to != nil && mirrored.StateOf(p.env.Broker, one.From) == mirror.Copying {
 				all = append(all, w)
 			}
 		}
@@ -62,6 +63,8 @@ func (p *planner) checkWriters(ctx context.Context, m *definition.Mirror) error 
 		switch id := p.env.Broker.Incarnation(w.local); {
 		case switches(w.from) && switches(w.to):
 			unordered = append(unordered, w)
+		case switches(w.to) && w.from == nil:
+			return fmt.Errorf("%s writes to stream %s, but another mirror copies its input; stop it at the source, and start it here after both promotions", w.by, w.to.Name)
 		case switches(w.to):
 			return fmt.Errorf("%s would stay at the source, and could no longer write to stream %s; promote stream %s too, or stop it at the source", w.by, w.to.Name, w.from.Name)
 		case switches(w.from) && (id == 0 || mirrored.StateOf(p.env.Broker, id) != mirror.Writable):

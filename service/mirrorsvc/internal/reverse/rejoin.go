@@ -2,7 +2,7 @@ package reverse
 
 import (
 	"context"
-	"fmt"
+	"io"
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/lineage"
@@ -38,12 +38,14 @@ func (r *reversal) divergence(ctx context.Context, ours []mirror.Progress) (stri
 	return "this cluster has not been finalized since its upgrade", nil
 }
 
-func (r *reversal) keep() Result {
-	result := Result{Kept: r.local.ID, Source: r.remote.Identity}
+// keep deletes nothing, but the copy will follow the new primary's retention. If that is shorter, it first exports
+// the records that have expired there.
+func (r *reversal) keep(ctx context.Context, files exports) (result Result, err error) {
 	if r.remote.RetentionHours < r.local.RetentionHours {
-		result.Warning = fmt.Sprintf("the retention of stream %s will drop from %d hours to the new primary's %d", r.name, r.local.RetentionHours, r.remote.RetentionHours)
+		result, err = files.write(ctx, func(w io.Writer) error { return r.export(ctx, w) })
 	}
-	return result
+	result.Kept, result.Source = r.local.ID, r.remote.Identity
+	return result, err
 }
 
 // Rejoin makes a stream that Prepare has kept the copy of a stored mirror, so that no copy is ever without one.

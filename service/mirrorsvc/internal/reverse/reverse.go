@@ -63,7 +63,6 @@ type Result struct {
 	Source string
 	// ReplacedBecause says why the call has deleted the stream.
 	ReplacedBecause string
-	Warning         string
 }
 
 // reversal is the state of one stream on both sides.
@@ -106,7 +105,7 @@ func Prepare(ctx context.Context, cfg Config, local, remote string) (Result, err
 	case r.removed:
 		result, err = files.latest(ctx)
 	case r.diverged == "":
-		return r.keep(), nil
+		return r.keep(ctx, files)
 	default:
 		if result, err = files.write(ctx, func(w io.Writer) error { return r.export(ctx, w) }); err == nil {
 			result.ReplacedBecause, err = r.diverged, r.remove(ctx)

@@ -64,7 +64,7 @@ func (s *Server) ResumeMirror(ctx context.Context, req *runnelv1.ResumeMirrorReq
 		s.Store.Unpause(m)
 		if m.Phase == definition.Following || m.Phase == definition.CatchingUp {
 			// The planner finds these again if the source has them.
-			m.Streams = slices.DeleteFunc(m.Streams, func(st definition.Stream) bool { return !st.Left() && s.Store.Copy(m, st.Name) == nil })
+			m.Streams = slices.DeleteFunc(m.Streams, func(st definition.Stream) bool { return !st.Left() && !s.Store.Holds(m, &st) })
 			if err := m.Add(slices.DeleteFunc(slices.Clone(m.Spec.Streams), definition.IsPattern)); err != nil {
 				return err
 			}

@@ -68,10 +68,10 @@ func (s *Server) create(ctx context.Context, name string, spec *runnelv1.MirrorS
 		return nil, err
 	}
 	if err := makeRoom(ctx, d.Mirror, source); err != nil {
-		return nil, err
+		return d.warnings, err
 	}
 	if err := s.Store.Create(ctx, d.Mirror); err != nil {
-		return nil, err
+		return d.warnings, err
 	}
 	s.awaitCopies(ctx, name)
 	return d.warnings, nil

@@ -7,8 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/service/internal/mirrored"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/connect"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/definition"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/reverse"
@@ -63,11 +65,18 @@ func (r *reversal) prepare(ctx context.Context, m *definition.Mirror, source *co
 	if source.Runnel == nil {
 		return stream.Errorf(stream.CodeInvalidArgument, "only a mirror between Runnel clusters can be reversed, and %s offers no such gRPC API", m.Spec.From)
 	}
+	if err := r.checkTablesFree(ctx, m); err != nil {
+		return err
+	}
 	cfg := r.Planners.Reversal(m, source)
 	cfg.Export, cfg.ClearText = r.req.GetExport(), r.req.GetExportClearText()
 	for _, st := range m.Streams {
-		if err := reverse.Check(ctx, cfg, r.Store.LocalName(m, st.Name), st.Name); err != nil {
+		local := r.Store.LocalName(m, st.Name)
+		if err := reverse.Check(ctx, cfg, local, st.Name); err != nil {
 			return err
+		}
+		if mirrored.StateOf(r.Env.Broker, r.Env.Broker.Incarnation(local)) == mirror.Copying {
+			return stream.Errorf(stream.CodeInUse, "stream %s is already the copy of another mirror; select only the other streams with --stream", local)
 		}
 	}
 	if err := r.takeOverLeases(ctx, m, source); err != nil {
@@ -88,9 +97,6 @@ func (r *reversal) prepareStream(ctx context.Context, cfg reverse.Config, local 
 	result, err := reverse.Prepare(ctx, cfg, local, st.Name)
 	if err != nil {
 		return err
-	}
-	if result.Warning != "" {
-		r.warnings = append(r.warnings, result.Warning)
 	}
 	if st.Copy, st.Identity = result.Kept, result.Source; st.Copy != 0 {
 		groups, err := r.Standby.GroupsInUse(ctx, local)

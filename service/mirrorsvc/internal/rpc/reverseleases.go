@@ -20,9 +20,6 @@ func (s *Server) takeOverLeases(ctx context.Context, m *definition.Mirror, sourc
 	if len(m.Spec.LeaseTables) == 0 {
 		return nil
 	}
-	if err := s.checkTablesFree(ctx, m); err != nil {
-		return err
-	}
 	var streams []leases.Stream
 	for _, st := range m.Streams {
 		remote, err := source.Describe(ctx, st.Name)
@@ -48,7 +45,7 @@ func (s *Server) takeOverLeases(ctx context.Context, m *definition.Mirror, sourc
 func (s *Server) checkTablesFree(ctx context.Context, m *definition.Mirror) error {
 	all, err := s.Store.All(ctx)
 	for _, other := range all {
-		if other.Phase.Committed() || other.Spec.Realm() != m.Spec.Realm() {
+		if other.Ended() || other.Spec.Realm() != m.Spec.Realm() {
 			continue
 		}
 		for _, table := range other.Spec.LeaseTables {

@@ -78,7 +78,7 @@ func (s *Server) ResumeMirrorStreams(ctx context.Context, req *runnelv1.ResumeMi
 		if s.Store.Paused(m) {
 			return inUse(m, "is paused as a whole; first resume it without --stream")
 		}
-		m.Rejoin(st, s.Store.Copy(m, st.Name) != nil)
+		m.Retry(st, s.Store.Holds(m, st))
 		return nil
 	})
 }

@@ -163,6 +163,9 @@ func (v *view) stream(ctx context.Context, st *definition.Stream) *runnelv1.Mirr
 	}
 	if out.Note != "" {
 		out.Note += "; its copy was promoted with the records that it had"
+		if !cmp.Or(st.Promotion, &v.m.Promotion).Forced {
+			out.Note += ", and its mirrored queues, triggers, delivery streams and SQL applications were deleted"
+		}
 	}
 	if watched := v.watch.Stream(st.Name); watched != nil && watched.AlarmMs != 0 {
 		problem, remedy := bothWritable(v.watch, watched)

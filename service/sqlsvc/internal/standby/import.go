@@ -146,13 +146,9 @@ func (k *Kind) lacking(ctx context.Context, c *mirrored.Copy, a *app.Application
 		return "this cluster's clock", nil
 	}
 	meta := k.env.Broker.Cluster().Metadata()
-	input, ok := meta.StreamByID(c.ID)
-	if !ok {
-		return "stream " + c.Name, nil
-	}
 	for _, name := range slices.Sorted(maps.Keys(s.needs)) {
 		local, ok := meta.Stream(k.env.Home.Full(c.Realm, name))
-		if !ok || local.Settings().Mirror.State != mirror.Copying || local.Settings().Mirror.Mirror != input.Settings().Mirror.Mirror {
+		if !ok || local.Settings().Mirror.State != mirror.Copying {
 			continue // its records stay at the source
 		}
 		shards, err := k.env.Broker.Mirrors().Progress(ctx, local.ID)
