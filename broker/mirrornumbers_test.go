@@ -170,3 +170,45 @@ func TestCopyOfAPromotedStreamKeepsItsPrefix(t *testing.T) {
 		}
 	})
 }
+
+func TestOwnNumberBeyondTheCopyOfAPromotedStreamRepeatsNothing(t *testing.T) {
+	for _, rejoined := range []bool{false, true} {
+		withNumbers(t, "0", func(c *copying) {
+			c.storeNumbers("10")
+			if rejoined {
+				c.promote()
+				c.putLater()
+				c.rejoin()
+			}
+			own := func(data string) (mirror.Record, string) {
+				r := mirror.Record{Record: stream.Record{PartitionKey: "k", Data: []byte(data)}, Position: c.last.Position + 1<<45, ArrivedMs: c.nowMs()}
+				return r, stream.Sequence{CreatedSec: c.shard().CreatedSec, Position: r.Position, ArrivedSec: r.ArrivedMs / 1000}.String()
+			}
+			copied, _ := own("copied")
+			c.store([]mirror.Record{copied})
+			coming, number := own("coming")
+			c.wantNext(AfterSequence, number, "")
+			c.store([]mirror.Record{coming})
+			c.wantNext(AtSequence, number, "coming")
+		})
+	}
+}
+
+func TestPromotedShardRejectsTheNumbersOfAnotherStream(t *testing.T) {
+	for start, prefix := range map[string]string{"1": "", strings.Repeat("4", 56): "10"} {
+		withNumbers(t, start, func(c *copying) {
+			c.storeNumbers(plus(start, 1))
+			c.promote()
+			c.putLater()
+			check := func() {
+				other := prefix + stream.Sequence{CreatedSec: c.shard().CreatedSec + 5, Position: 9, ArrivedSec: 7}.String()
+				_, err := c.Iterator(c.t.Context(), "s", "0", From{Kind: AfterSequence, Sequence: other})
+				c.wantCode(other, err, stream.CodeInvalidArgument)
+				c.wantNext(AfterSequence, "9"+start[1:], "own") // of a record that was never copied
+			}
+			check()
+			c.rejoin()
+			check()
+		})
+	}
+}

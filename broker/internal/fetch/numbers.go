@@ -5,6 +5,7 @@ package fetch
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 
@@ -56,6 +57,9 @@ func (svc *Service) mayBeForeign(r shardgroup.ShardRef, text string) bool {
 	if r.Shard.OriginStart == "" || !mirror.ValidNumber(text) || mirror.CompareNumbers(text, r.Shard.OriginStart) < 0 {
 		return false
 	}
+	if aboveForeign(r, text, r.Stream.Settings().Mirror.State != mirror.Copying) {
+		return false
+	}
 	seq, own := ownForm(r, text)
 	if !own {
 		return true
@@ -64,6 +68,18 @@ func (svc *Service) mayBeForeign(r shardgroup.ShardRef, text string) bool {
 	set := r.Stream.Settings()
 	lifted := set.Mirror.State != mirror.Copying && !isBare(seq) && text == set.NumberPrefix+seq.String()
 	return !lifted && svc.meta.Topology().Version >= metadata.VersionStrictAuth
+}
+
+// aboveForeign reports whether a number is in the range that a promotion has set aside for the stream's own. If
+// it is not one of them, it is another stream's. promoted says that this stream or its source has been promoted.
+func aboveForeign(r shardgroup.ShardRef, text string, promoted bool) bool {
+	set, start := r.Stream.Settings(), stream.StartingSequence(r.Shard.CreatedSec, r.Shard.ID.Index).String()
+	if set.NumberPrefix != "" {
+		return mirror.CompareNumbers(text, set.NumberPrefix+strings.Repeat("0", len(start))) >= 0
+	}
+	// An older format promotes without a prefix, so records that were never copied can be above the start.
+	margin, _ := mirror.PrefixAbove(r.Shard.OriginStart)
+	return promoted && mirror.CompareNumbers(text, margin+start) >= 0
 }
 
 // numberCall asks the group that has a shard's oldest records for the position of a number that may be foreign.
@@ -112,6 +128,8 @@ func (svc *Service) handleNumber(ctx context.Context, c numberCall) (stream.Posi
 			case own:
 				return ownPosition(seq, c.After), nil
 			}
+		} else if followsPromotion(&st) && aboveForeign(r, c.Number, true) {
+			return 0, stream.Errorf(stream.CodeInvalidArgument, "StartingSequenceNumber %s used on shard %s is invalid because it did not come from this stream.", c.Number, c.Shard.Name())
 		}
 		if !beyondCopy(r, &st, c.Number) {
 			return seek(c.Number, c.After)
@@ -131,9 +149,14 @@ func (svc *Service) handleNumber(ctx context.Context, c numberCall) (stream.Posi
 
 // beyondCopy reports whether a mirror may yet copy a record with a foreign number, or with a smaller one.
 func beyondCopy(r shardgroup.ShardRef, st *shardlog.ShardState, number string) bool {
+	return st.Mirror.Copying() && st.Phase != shardlog.Closed && !followsPromotion(st) &&
+		number != r.Shard.OriginStart && mirror.CompareNumbers(number, st.Mirror.Get().Last.Number) > 0
+}
+
+// followsPromotion reports whether a copy has come to the records that were put after the foreign ones.
+func followsPromotion(st *shardlog.ShardState) bool {
 	last := st.Mirror.Get().Last
-	return st.Mirror.Copying() && st.Phase != shardlog.Closed && (last.Number != "" || last.Position == 0) &&
-		number != r.Shard.OriginStart && mirror.CompareNumbers(number, last.Number) > 0
+	return last.Number == "" && last.Position != 0
 }
 
 // isOwn decides who has issued a number in the form of the stream's own, which the source is free to use too.
@@ -143,8 +166,9 @@ func (svc *Service) isOwn(
 	if number == r.Shard.OriginStart || number == r.Shard.OriginEnd {
 		return false, nil
 	}
-	last := st.Mirror.Get().Last
-	if mirror.CompareNumbers(number, last.Number) <= 0 || last.Number == "" {
+	copies := st.Mirror.Get()
+	foreign := copies.Oldest().Last.Number // empty if records of a promoted source follow it
+	if mirror.CompareNumbers(number, foreign) <= 0 || foreign == "" {
 		at, err := seek(number, false)
 		if err != nil {
 			return false, err
@@ -157,8 +181,12 @@ func (svc *Service) isOwn(
 	if ofNoRecord || seq.Shard != r.Shard.ID.Index {
 		return true, nil
 	}
-	if mirror.CompareNumbers(last.Number, stream.Sequence{CreatedSec: seq.CreatedSec, Shard: seq.Shard}.String()) < 0 { // the source has not come this far
-		return seq.Position <= st.Total().LastPosition || !st.Mirror.Copying(), nil
+	ahead := seq.Position > st.Total().LastPosition && st.Mirror.Copying()
+	if ahead && followsPromotion(st) {
+		return true, nil
+	}
+	if mirror.CompareNumbers(foreign, stream.Sequence{CreatedSec: seq.CreatedSec, Shard: seq.Shard}.String()) < 0 { // the source has not come this far
+		return !ahead, nil
 	}
 	if oldest, err := seek("0", false); err != nil || seq.Position < oldest {
 		return true, err
