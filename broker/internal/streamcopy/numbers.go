@@ -67,9 +67,27 @@ func greatest(numbers ...string) (most string) {
 
 // outnumberSource gives a stream a prefix if its own numbers would not exceed the foreign ones.
 func (svc *Service) outnumberSource(ctx context.Context, id stream.StreamID) error {
-	s, err := svc.settled(ctx, id)
+	prefix, err := svc.neededPrefix(ctx, id)
 	if err != nil {
 		return err
+	}
+	return svc.RaiseNumberPrefix(ctx, id, prefix)
+}
+
+// CheckPromotion implements mirror.Numbering.
+func (svc *Service) CheckPromotion(ctx context.Context, id stream.StreamID) error {
+	prefix, err := svc.neededPrefix(ctx, id)
+	if err != nil {
+		return err
+	}
+	return svc.checkPrefix(ctx, prefix)
+}
+
+// neededPrefix returns the prefix that a promotion must give a stream, or "".
+func (svc *Service) neededPrefix(ctx context.Context, id stream.StreamID) (string, error) {
+	s, err := svc.settled(ctx, id)
+	if err != nil {
+		return "", err
 	}
 	var foreign []*metadata.Shard
 	shards := svc.readable(s)
@@ -80,7 +98,7 @@ func (svc *Service) outnumberSource(ctx context.Context, id stream.StreamID) err
 	}
 	progress, err := svc.progress(ctx, foreign)
 	if err != nil {
-		return err
+		return "", err
 	}
 	set, most, overtaken := s.Settings(), "", false
 	// A prefix that is only a precaution must not change numbers that readers have been shown.
@@ -93,13 +111,13 @@ func (svc *Service) outnumberSource(ctx context.Context, id stream.StreamID) err
 		unnumbered = unnumbered && (p.Last.Position == 0 || p.Last.Number != "")
 	}
 	if precaution := unnumbered && svc.meta.Topology().Version >= metadata.VersionStrictAuth; !overtaken && !precaution {
-		return nil
+		return "", nil
 	}
 	prefix, ok := mirror.PrefixAbove(most)
 	if !ok {
-		return invalid("stream %s cannot be promoted: its source has issued sequence number %s, and the limit of 129 digits leaves too few greater ones", s.Name, most)
+		return "", invalid("the copy cannot be promoted: its source has issued sequence number %s, and the limit of 129 digits leaves too few greater ones", most)
 	}
-	return svc.RaiseNumberPrefix(ctx, id, prefix)
+	return prefix, nil
 }
 
 // RaiseNumberPrefix implements mirror.Numbering.

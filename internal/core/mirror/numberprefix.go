@@ -23,6 +23,8 @@ const (
 type Numbering interface {
 	// RaiseNumberPrefix gives a copy the prefix of its source, unless it has that or a greater one.
 	RaiseNumberPrefix(ctx context.Context, id stream.StreamID, prefix string) error
+	// CheckPromotion fails with CodeInvalidArgument if a promotion could not give a copy the prefix that it needs.
+	CheckPromotion(ctx context.Context, id stream.StreamID) error
 }
 
 // ValidPrefix reports whether text can be a number prefix. The empty text stands for none.

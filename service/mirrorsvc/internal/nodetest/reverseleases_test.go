@@ -16,6 +16,8 @@ import (
 
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/internal/aws/awsjson"
+	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
 	"github.com/runnel-io/runnel/stream"
 )
@@ -115,5 +117,40 @@ func TestReverseTakesOverALeaseTable(t *testing.T) {
 			standby.awaitFreeLease(last)
 			standby.work(standby.putLast())
 		}
+	})
+}
+
+func TestLeasesStayUntilAKeptStreamHasRejoined(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b, tables := w.site(1), w.site(1), w.site(1)
+		a.createStream("s", 1)
+		first, second := a.putLast(), a.putLast()
+		a.createAppTable()
+		a.work(first)
+		b.mirror("m", a, "s")
+		b.promote("m", false)
+		tables.createAppTable()
+		tables.work(second)
+		result := make(chan error, 1)
+		go func() {
+			result <- a.tryReverseAll(b, &runnelv1.MirrorSpec{LeaseTables: []string{"app"}, LeaseEndpoint: tables.httpURL()})
+		}()
+		for stored := false; !stored && len(result) == 0; {
+			all, err := a.client.Mirrors().ListMirrors(w.ctx, &runnelv1.ListMirrorsRequest{})
+			w.check(err)
+			stored = len(all.GetMirrors()) > 0
+		}
+		w.link(a, b, testnet.Silent)
+		time.Sleep(30 * time.Second)
+		local, err := a.broker().Mirrors().Describe(w.ctx, "s")
+		if w.check(err); local.Role.State != mirror.Stopped {
+			t.Fatalf("the stream has already rejoined: %+v", local.Role)
+		}
+		if items := a.onAppTable("Scan", ""); !strings.Contains(items, first) {
+			t.Errorf("the table has become %s", items)
+		}
+		w.fabric.Heal()
+		w.check(<-result)
+		a.awaitFreeLease(second)
 	})
 }

@@ -18,13 +18,8 @@ const leaseInterval = 10 * time.Second
 
 func (p *planner) followLeases(ctx context.Context) {
 	for pause := retryInterval; retry.Sleep(ctx, pause); pause = leaseInterval {
-		_, _ = p.Planners.CopyLeases(ctx, p.current(), p.source) // the status shows its errors
+		_, _ = p.CopyLeases(ctx, p.current(), p.source) // the status shows its errors
 	}
-}
-
-// CopyLeases is the form of Planners.CopyLeases for a planned promotion, which also proves the checkpoints.
-func (p *planner) CopyLeases(ctx context.Context, m *definition.Mirror, _ *connect.Source) ([]status.LeaseTable, error) {
-	return nil, p.secureCheckpoints(ctx, m)
 }
 
 // CopyLeases copies each of a mirror's lease tables, and returns the results in their order. The error
@@ -90,6 +85,9 @@ func (ps *Planners) leasedStreams(ctx context.Context, m *definition.Mirror, sou
 		local, err := ps.env.Broker.Mirrors().Describe(ctx, ps.store.LocalName(m, st.Name))
 		if err != nil {
 			return nil, err
+		}
+		if local.Role.Mirror != m.ID { // a stream that "mirror reverse" has kept shows no progress until it has rejoined
+			return nil, wait("stream " + st.Name + " to become this mirror's copy")
 		}
 		progress, err := ps.env.Broker.Mirrors().Progress(ctx, local.ID)
 		if err != nil {

@@ -94,6 +94,9 @@ func (p *planner) finishCatchingUp(ctx context.Context, m *definition.Mirror) er
 	if err := p.checkCaughtUp(ctx, m); err != nil {
 		return err
 	}
+	if err := p.CheckNumbers(ctx, m); err != nil {
+		return err
+	}
 	if err := p.discover(ctx); err != nil && !definition.HasCode(err, stream.CodeLimitExceeded) {
 		return err
 	}
@@ -105,6 +108,17 @@ func (p *planner) finishCatchingUp(ctx context.Context, m *definition.Mirror) er
 		return err
 	}
 	return p.checkCaughtUp(ctx, m) // those calls took time
+}
+
+// CheckNumbers fails with CodeInvalidArgument if a copy could not issue greater sequence numbers than its source.
+// That must show before a promotion commits, because it cannot be undone then. m has only the promotion's streams.
+func (ps *Planners) CheckNumbers(ctx context.Context, m *definition.Mirror) error {
+	return eachStream(ctx, m, func(ctx context.Context, st *definition.Stream) error {
+		if local := ps.store.Copy(m, st.Name); local != nil {
+			return ps.env.Broker.Mirrors().(mirror.Numbering).CheckPromotion(ctx, local.ID)
+		}
+		return nil
+	})
 }
 
 // withRemaining adds the streams that a partial promotion leaves at the source to its view of the mirror. They
@@ -125,8 +139,7 @@ func (p *planner) withRemaining(promoting *definition.Mirror) *definition.Mirror
 func (p *planner) copyFinalLeases(ctx context.Context, promoting *definition.Mirror) error {
 	m := *promoting
 	m.Streams = p.current().Streams
-	_, err := p.CopyLeases(ctx, &m, p.source)
-	return err
+	return p.secureCheckpoints(ctx, &m)
 }
 
 func (p *planner) finishDraining(ctx context.Context, m *definition.Mirror, followers map[string]*follower) error {

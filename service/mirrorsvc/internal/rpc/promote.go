@@ -48,7 +48,7 @@ func (s *Server) promote(ctx context.Context, name string, request definition.Pr
 			want.KeepPaused = want.Partial() && (s.Store.Paused(m) || m.Promotion.KeepPaused)
 			s.Store.Unpause(m)
 			m.Phase, m.Promotion = definition.Committing, want
-			return nil
+			return s.checkNumbers(ctx, m)
 		case s.Store.Paused(m):
 			return inUse(m, "is paused; resume it, or force the promotion")
 		case m.Phase == definition.Aborting:
@@ -67,8 +67,18 @@ func (s *Server) promote(ctx context.Context, name string, request definition.Pr
 		restart(m, func(st *definition.Stream) bool {
 			return st.DeletedAtSource() && want.Covers(st.Name) && s.Store.Copy(m, st.Name) != nil
 		})
-		return nil
+		return s.checkNumbers(ctx, m)
 	})
+}
+
+// checkNumbers rejects a promotion that could never finish. A copy that does not answer must not hold up the others.
+func (s *Server) checkNumbers(ctx context.Context, m *definition.Mirror) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	if err := s.Planners.CheckNumbers(ctx, m.Promoting()); definition.HasCode(err, stream.CodeInvalidArgument) {
+		return err
+	}
+	return nil
 }
 
 // unpromoted returns the named streams that have yet to be promoted, or resource.ErrUnchanged if all have been.
