@@ -246,10 +246,12 @@ func (x *ListStreamsResponse) GetNames() []string {
 }
 
 type DescribeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Stream        string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Stream string                 `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	// The target keeps the prefix of a stream's sequence numbers. Without this, a stream that has one is refused.
+	AcceptNumberPrefix bool `protobuf:"varint,2,opt,name=accept_number_prefix,json=acceptNumberPrefix,proto3" json:"accept_number_prefix,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *DescribeRequest) Reset() {
@@ -287,6 +289,13 @@ func (x *DescribeRequest) GetStream() string {
 		return x.Stream
 	}
 	return ""
+}
+
+func (x *DescribeRequest) GetAcceptNumberPrefix() bool {
+	if x != nil {
+		return x.AcceptNumberPrefix
+	}
+	return false
 }
 
 type DescribeResponse struct {
@@ -1419,9 +1428,10 @@ const file_mirror_v1_source_proto_rawDesc = "" +
 	"\x12ListStreamsRequest\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\"+\n" +
 	"\x13ListStreamsResponse\x12\x14\n" +
-	"\x05names\x18\x01 \x03(\tR\x05names\")\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"[\n" +
 	"\x0fDescribeRequest\x12\x16\n" +
-	"\x06stream\x18\x01 \x01(\tR\x06stream\"H\n" +
+	"\x06stream\x18\x01 \x01(\tR\x06stream\x120\n" +
+	"\x14accept_number_prefix\x18\x02 \x01(\bR\x12acceptNumberPrefix\"H\n" +
 	"\x10DescribeResponse\x12 \n" +
 	"\vdescription\x18\x01 \x01(\fR\vdescription\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\fR\x04role\"H\n" +

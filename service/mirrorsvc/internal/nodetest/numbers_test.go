@@ -2,8 +2,10 @@ package nodetest
 
 import (
 	"context"
+	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -17,8 +19,11 @@ import (
 	"github.com/runnel-io/runnel/internal/aws/awsjson"
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/host/health"
+	"github.com/runnel-io/runnel/internal/testkit/awsmodel"
 	"github.com/runnel-io/runnel/node"
+	mirrorv1 "github.com/runnel-io/runnel/proto/mirror/v1"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
+	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -195,5 +200,56 @@ func TestMirrorContinuesAfterExpiredGenerations(t *testing.T) {
 		if len(want) != 4 || len(got) < 4 || !slices.Equal(got[len(got)-3:], want[1:]) {
 			t.Errorf("the source has %q, %v, and the copy %q, %v", want, errA, got, errB)
 		}
+	})
+}
+
+func TestPromotionWithoutRoomForItsNumbersDoesNotBegin(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		w.check(errOf(a.copyNumbers(strings.Repeat("9", 129))))
+		b.mirror("m", a, "s")
+		w.awaitEqual(a, b, "s")
+		for _, force := range []bool{false, true} {
+			w.wantError(b.beginPromotion("m", force), stream.CodeInvalidArgument, "129 digits")
+		}
+		w.check(errOf(b.client.Mirrors().DropMirrorStreams(w.ctx, &runnelv1.DropMirrorStreamsRequest{Name: "m", Streams: []string{"s"}, DeleteCopies: true})))
+	})
+}
+
+func TestPromotionThatLosesTheRoomForItsNumbersCanBeAborted(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		b, aws := w.site(1), w.modelSource(awsmodel.Options{Numbers: awsmodel.Published}, 1)
+		number, largest := aws.stream.Put("k", nil).Number, strings.Repeat("9", 129)
+		aws.spec.From = w.serve(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+			reply := httptest.NewRecorder()
+			if aws.ServeHTTP(reply, r); strings.Contains(reply.Body.String(), number) && time.Since(w.begun) < time.Minute {
+				http.Error(out, "", http.StatusServiceUnavailable)
+				return
+			}
+			out.WriteHeader(reply.Code)
+			_, _ = io.WriteString(out, strings.ReplaceAll(reply.Body.String(), number, largest))
+		}))
+		w.check(b.tryMirror("m", aws.spec))
+		w.check(b.beginPromotion("m", false))
+		time.Sleep(time.Minute)
+		b.awaitBlocked("129 digits")
+		w.check(errOf(b.client.Mirrors().AbortMirrorPromotion(w.ctx, &runnelv1.AbortMirrorPromotionRequest{Name: "m"})))
+	})
+}
+
+func TestAnOlderStandbyCannotMirrorANumberPrefix(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a := w.site(1)
+		id, err := a.copyNumbers(strings.Repeat("4", 56))
+		w.check(err)
+		conn, err := grpc.NewClient("passthrough:///"+a.grpcAddr(), grpc.WithContextDialer(w.user.Dial), grpc.WithTransportCredentials(insecure.NewCredentials()))
+		w.check(err)
+		defer conn.Close()
+		describe := func() error {
+			return wire.FromStatus(errOf(mirrorv1.NewSourceServiceClient(conn).Describe(w.ctx, &mirrorv1.DescribeRequest{Stream: "s"})))
+		}
+		w.check(describe())
+		w.check(a.broker().Mirrors().Promote(w.ctx, id))
+		w.wantError(describe(), stream.CodeInUse, "upgrade")
 	})
 }

@@ -164,6 +164,10 @@ func (s *server) Describe(ctx context.Context, req *mirrorv1.DescribeRequest) (*
 	if err != nil {
 		return nil, err
 	}
+	// Such a target would reject the consumers' checkpoints after a failover. With this code it keeps its copy and asks again.
+	if local.NumberPrefix != "" && !req.GetAcceptNumberPrefix() {
+		return nil, stream.Errorf(stream.CodeInUse, "stream %s has longer sequence numbers than the standby's version of Runnel accepts; upgrade the standby", req.GetStream())
+	}
 	description, err := json.Marshal(local.Stream)
 	if err != nil {
 		return nil, err

@@ -132,7 +132,7 @@ func (s *Source) Describe(ctx context.Context, name string) (mirror.Stream, erro
 
 // Inspect is Describe with the stream's role. The result has no ID.
 func (s *Source) Inspect(ctx context.Context, name string) (found mirror.Local, _ error) {
-	resp, err := invoke(ctx, s, callTimeout, rpc.Describe, &mirrorv1.DescribeRequest{Stream: s.prefix + name})
+	resp, err := invoke(ctx, s, callTimeout, rpc.Describe, &mirrorv1.DescribeRequest{Stream: s.prefix + name, AcceptNumberPrefix: true})
 	if err == nil {
 		err = cmp.Or(unmarshal(resp.GetDescription(), &found.Stream), unmarshal(resp.GetRole(), &found.Role))
 	}
