@@ -12,8 +12,9 @@ import (
 	"github.com/runnel-io/runnel/internal/core/mirror"
 )
 
-// caughtUpMs is the lag of a mirror that keeps up. A range that ends "now" tolerates it.
-const caughtUpMs = 10_000
+// caughtUpMs is the lag of a mirror that keeps up. A range that ends "now" tolerates it. With enhanced
+// fan-out, an idle shard is known to be complete only up to 10 to 15 seconds ago.
+const caughtUpMs = 20_000
 
 // Behind returns a warning if a mirror has yet to copy part of a time range, and otherwise "". The range has the
 // shards of from, begins at from.SinceMs and ends before toMs, or now if that is 0. Call Behind before [Take]:

@@ -187,8 +187,9 @@ func (c *copier) run(ctx context.Context) (Result, error) {
 	return result, c.local.write(ctx, stored, wanted)
 }
 
-// settleTimeout covers the seconds by which a copy that has caught up trails its source.
-const settleTimeout = 15 * time.Second
+// settleTimeout covers the seconds by which a copy that has caught up trails its source. With enhanced
+// fan-out, an idle shard takes up to 18 to settle.
+const settleTimeout = 25 * time.Second
 
 // translate reads the source's table. A sequence number does not tell whether its
 // record has expired or has yet to be copied, so it waits until the copies are complete up to that read.
