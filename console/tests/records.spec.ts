@@ -112,6 +112,9 @@ test("browses, pages and filters", async ({ page, node }) => {
   await expect(rows(page).first()).toContainText('"order":1133');
   await press(page, "Load newer");
   await expectListed(page, 117);
+  await search(page, "Shard", "99"); // the numbers of a mirror's source can need one
+  await expect(page.getByText(/has no shard/)).toBeVisible();
+  await search(page, "Shard", "");
   await press(page, "Time");
   await expect(rows(page).first()).toContainText('"order":1000');
   await search(page, "Start time", "2999-01-01T00:00");

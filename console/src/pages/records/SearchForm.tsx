@@ -22,7 +22,7 @@ export function SearchForm({ search, jqError, onRepeat }: { search: Search; jqEr
     const next = {
       ...form,
       at: form.from === "time" ? (new Date(form.at).toJSON() ?? "") : form.at.trim(),
-      shard: form.from === "sequence" ? "" : shardId(form.shard.trim()),
+      shard: shardId(form.shard.trim()),
     };
     if (JSON.stringify(next) === applied) onRepeat();
     else setSearch(next);
@@ -30,7 +30,9 @@ export function SearchForm({ search, jqError, onRepeat }: { search: Search; jqEr
 
   function startFrom(from: Search["from"]) {
     const suggested = from === "time" ? localTime(Date.now() - 15 * 60_000) : "";
-    apply({ ...draft, from, at: from === draft.from ? draft.at : suggested });
+    if (from === draft.from) apply(draft);
+    // Most sequence numbers name their shard, which an earlier choice would contradict.
+    else apply({ ...draft, from, at: suggested, shard: from === "sequence" ? "" : draft.shard });
   }
 
   return (
@@ -71,7 +73,7 @@ export function SearchForm({ search, jqError, onRepeat }: { search: Search; jqEr
           <Input placeholder="Any key" {...bind("key")} />
         </Field>
         <Field label="Shard">
-          <Input placeholder="All" inputMode="numeric" disabled={draft.from === "sequence"} {...bind("shard")} />
+          <Input placeholder="All" inputMode="numeric" {...bind("shard")} />
         </Field>
         <div class="row">
           <Button type="submit" icon="search">
