@@ -2124,7 +2124,10 @@ type VerifyMirrorRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// If set, verify only the stream with this name at the source.
-	Stream        string `protobuf:"bytes,2,opt,name=stream,proto3" json:"stream,omitempty"`
+	Stream string `protobuf:"bytes,2,opt,name=stream,proto3" json:"stream,omitempty"`
+	// Send a response about each consumer. Otherwise only their problems are sent, because older clients take
+	// every response for a shard or a stream.
+	Checkpoints   bool `protobuf:"varint,3,opt,name=checkpoints,proto3" json:"checkpoints,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2171,6 +2174,13 @@ func (x *VerifyMirrorRequest) GetStream() string {
 		return x.Stream
 	}
 	return ""
+}
+
+func (x *VerifyMirrorRequest) GetCheckpoints() bool {
+	if x != nil {
+		return x.Checkpoints
+	}
+	return false
 }
 
 // VerifyMirrorResponse compares one shard. Without a shard ID, it says why a stream was not compared.
@@ -3685,10 +3695,11 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x1cAcknowledgeMirrorGapsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"3\n" +
 	"\x1dAcknowledgeMirrorGapsResponse\x12\x12\n" +
-	"\x04gaps\x18\x01 \x01(\rR\x04gaps\"A\n" +
+	"\x04gaps\x18\x01 \x01(\rR\x04gaps\"c\n" +
 	"\x13VerifyMirrorRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06stream\x18\x02 \x01(\tR\x06stream\"\xcf\x03\n" +
+	"\x06stream\x18\x02 \x01(\tR\x06stream\x12 \n" +
+	"\vcheckpoints\x18\x03 \x01(\bR\vcheckpoints\"\xcf\x03\n" +
 	"\x14VerifyMirrorResponse\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x19\n" +
 	"\bshard_id\x18\x02 \x01(\tR\ashardId\x12;\n" +

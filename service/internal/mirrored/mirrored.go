@@ -39,6 +39,12 @@ type Activator interface {
 	Activate(ctx context.Context, s Stream, r Resource) error
 }
 
+// Positioner is a Kind whose resources keep their positions in their State, and not in a consumer group.
+type Positioner interface {
+	// Positions returns where a result of List would continue. They serve only to compare it with its standby.
+	Positions(ctx context.Context, s Stream, r Resource) ([]mirror.Checkpoint, error)
+}
+
 // Stream is a stream of this cluster.
 type Stream struct {
 	Name  string // full
@@ -56,7 +62,7 @@ type Resource struct {
 	Problem     string
 	Definition  []byte
 	State       []byte
-	Checkpoints []mirror.Checkpoint // of Group; empty if that does not exist
+	Checkpoints []mirror.Checkpoint // of Group, if that exists, or of a Positioner
 	// Harmless is set if a planned promotion loses nothing by the Problem.
 	Harmless bool
 

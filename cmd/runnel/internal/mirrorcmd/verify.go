@@ -7,12 +7,10 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/metadata"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
 	"github.com/runnel-io/runnel/cmd/runnel/internal/remote"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
-	"github.com/runnel-io/runnel/proto/runnel/wire"
 )
 
 func newVerify(c *command) *cobra.Command {
@@ -32,8 +30,7 @@ equal, 7 if a shard differs or a checkpoint does not resolve, and 3 if a stream 
 		if err := cli.CheckUTF8(*only); err != nil {
 			return err
 		}
-		ctx = metadata.AppendToOutgoingContext(ctx, wire.VerifyCheckpoints, "true")
-		call, err := c.api.VerifyMirror(ctx, &runnelv1.VerifyMirrorRequest{Name: c.name, Stream: *only})
+		call, err := c.api.VerifyMirror(ctx, &runnelv1.VerifyMirrorRequest{Name: c.name, Stream: *only, Checkpoints: true})
 		if err != nil {
 			return err
 		}

@@ -6,23 +6,16 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc/metadata"
-
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/testkit/awsmodel"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
-	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/stream"
 )
 
 // verifiedConsumers returns what VerifyMirror says about consumers, as lines.
 func (s *site) verifiedConsumers(ask bool) (text string) {
 	s.t.Helper()
-	ctx := s.ctx
-	if ask {
-		ctx = metadata.AppendToOutgoingContext(ctx, wire.VerifyCheckpoints, "true")
-	}
-	call, err := s.client.Mirrors().VerifyMirror(ctx, &runnelv1.VerifyMirrorRequest{Name: "m"})
+	call, err := s.client.Mirrors().VerifyMirror(s.ctx, &runnelv1.VerifyMirrorRequest{Name: "m", Checkpoints: ask})
 	for _, r := range receiveAll(s.world, call, err) {
 		if r.GetConsumer() != "" || r.GetProblem() != "" {
 			text += fmt.Sprintf("%s %d+%d %s %s\n", r.GetConsumer(), r.GetCheckpoints(), r.GetPendingCheckpoints(), r.GetShardId(), r.GetProblem())
@@ -150,5 +143,30 @@ func TestVerifyComparesTheCheckpointsOfAStandby(t *testing.T) {
 		b.resume("m")
 		b.promote("m", false)
 		b.wantConsumers("consumer group g in this cluster 2+0  \n")
+	})
+}
+
+func TestVerifyComparesThePositionsOfSQLApplications(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		a.createStream("orders", 2)
+		a.createStream("out", 1)
+		a.addApplication("app", passThrough, sqlStream("orders"), sqlStream("out"))
+		w.check(a.tryPutRows(orderRows(0, 40)))
+		b.mirror("m", a, "*")
+		time.Sleep(20 * time.Second)
+		b.wantConsumers("SQL application app 2+0  \n")
+
+		b.pause("m")
+		time.Sleep(time.Second)
+		w.check(a.tryPutRows(orderRows(40, 40)))
+		a.wantRows("out", orderRows(0, 80))
+		b.wantConsumers("SQL application app 0+2  \n")
+		a.rescale("orders", 4)
+		w.check(a.tryPutRows(orderRows(80, 40)))
+		a.wantRows("out", orderRows(0, 120))
+		b.resume("m")
+		b.promote("m", false)
+		b.wantConsumers("SQL application app in this cluster 6+0  \n")
 	})
 }

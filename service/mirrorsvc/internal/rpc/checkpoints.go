@@ -6,12 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/grpc/metadata"
-
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	runnelv1 "github.com/runnel-io/runnel/proto/runnel/v1"
-	"github.com/runnel-io/runnel/proto/runnel/wire"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/connect"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/definition"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/leases"
@@ -26,6 +23,7 @@ type checkpointProof struct {
 	m       *definition.Mirror
 	source  *connect.Source
 	streams []string
+	asked   bool // the client wants a response about each consumer
 	send    func(*runnelv1.VerifyMirrorResponse) error
 }
 
@@ -77,7 +75,7 @@ func (p *checkpointProof) report(ctx context.Context, name string, r verify.Chec
 		response.Problem = definition.Text(failure)
 	case r.Problem != "":
 		response.ShardId, response.Problem = stream.ShardName(r.Shard), r.Consumer+": "+r.Problem
-	case r.Resolved+r.Pending == 0 || len(metadata.ValueFromIncomingContext(ctx, wire.VerifyCheckpoints)) == 0:
+	case r.Resolved+r.Pending == 0 || !p.asked:
 		return nil
 	}
 	return p.send(response)

@@ -28,7 +28,7 @@ func (s *Server) VerifyMirror(req *runnelv1.VerifyMirrorRequest, out runnelv1.Mi
 			if open.Kinesis != nil {
 				source = open.Kinesis.ForVerify()
 			}
-			proof := &checkpointProof{Server: s, m: m, source: open, send: out.Send}
+			proof := &checkpointProof{Server: s, m: m, source: open, asked: req.GetCheckpoints(), send: out.Send}
 			for _, st := range m.Streams {
 				if req.GetStream() != "" && st.Name != req.GetStream() || req.GetStream() == "" && st.Stopped(definition.Dropped) {
 					continue

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
+	"github.com/runnel-io/runnel/service/internal/mirrored"
 )
 
 // Consumer is a resource with checkpoints.
@@ -37,14 +38,24 @@ func (s *Standby) Consumers(ctx context.Context, name string) (all []Consumer, _
 		return nil, err
 	}
 	for _, r := range resources {
-		if !groups[r.Group] {
-			continue
-		}
-		checkpoints, err := s.env.Broker.GroupCopier().Read(ctx, name, of.ID, r.Group)
+		checkpoints, err := s.checkpoints(ctx, of, r, groups)
 		if err != nil {
 			return nil, about(r, err)
 		}
-		all = append(all, Consumer{r.Kind, r.Name, checkpoints})
+		if len(checkpoints) > 0 {
+			all = append(all, Consumer{r.Kind, r.Name, checkpoints})
+		}
 	}
 	return all, nil
+}
+
+// checkpoints returns those of a resource, if it has any. groups has the names of the stream's consumer groups.
+func (s *Standby) checkpoints(ctx context.Context, of mirrored.Stream, r mirrored.Resource, groups map[string]bool) ([]mirror.Checkpoint, error) {
+	if kind, ok := s.kind(r.Kind).(mirrored.Positioner); ok {
+		return kind.Positions(ctx, of, r)
+	}
+	if !groups[r.Group] {
+		return nil, nil
+	}
+	return s.env.Broker.GroupCopier().Read(ctx, of.Name, of.ID, r.Group)
 }

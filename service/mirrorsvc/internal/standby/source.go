@@ -26,8 +26,8 @@ func (s *Standby) Export(ctx context.Context, name string) ([]byte, error) {
 	}
 	bytes, checkpoints, stopped := 0, 0, mirrored.StateOf(s.env.Broker, of.ID) == mirror.Stopped
 	for i, r := range all {
-		if err = s.kind(r.Kind).Export(ctx, of, &r); err == nil && groups[r.Group] {
-			r.Checkpoints, err = s.env.Broker.GroupCopier().Read(ctx, name, of.ID, r.Group)
+		if err = s.kind(r.Kind).Export(ctx, of, &r); err == nil {
+			r.Checkpoints, err = s.checkpoints(ctx, of, r, groups)
 		}
 		size := len(appendResource(nil, &r))
 		if bytes+size > contentBytes || checkpoints+len(r.Checkpoints) > maxCheckpoints || len(r.Definition) > maxDefinitionBytes {

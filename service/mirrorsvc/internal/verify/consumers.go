@@ -19,7 +19,7 @@ type Standby struct {
 	Ends []mirror.Progress
 }
 
-// Consumers resolves the checkpoints of consumer groups, queues, triggers and delivery streams, and proves that
+// Consumers resolves the checkpoints of consumer groups, queues and the like, and proves that
 // each standby would continue with the same record as its original. One that is behind is pending.
 func (r *Resolver) Consumers(ctx context.Context, s Standby) (all []Checkpoints, _ error) {
 	progress, err := r.broker.Mirrors().Progress(ctx, r.copy.ID)

@@ -72,6 +72,24 @@ func (k *Kind) Export(ctx context.Context, s mirrored.Stream, r *mirrored.Resour
 	return err
 }
 
+// Positions implements mirrored.Positioner.
+func (k *Kind) Positions(ctx context.Context, s mirrored.Stream, r mirrored.Resource) (all []mirror.Checkpoint, _ error) {
+	var p checkpoint.Progress
+	a, err := k.manager.Apps.Get(ctx, k.key(r))
+	if err == nil && a.Run.Number > 0 {
+		p, err = checkpoint.ReadProgress(ctx, k.env.KV, a.ID)
+	}
+	if stream.CodeOf(err) == stream.CodeNotFound {
+		return nil, nil
+	} else if err != nil || p.Cursor.Stream != s.ID {
+		return nil, err
+	}
+	for _, shard := range slices.Sorted(maps.Keys(p.Cursor.Next)) {
+		all = append(all, mirror.Checkpoint{Shard: shard, Next: p.Cursor.Next[shard]})
+	}
+	return all, nil
+}
+
 // pacedState is readState if that is due. Otherwise it repeats the last refusal, or returns nothing.
 func (k *Kind) pacedState(ctx context.Context, a *app.Application) ([]byte, error) {
 	var last lastExport

@@ -57,6 +57,7 @@ type known struct {
 var _ interface {
 	mirrored.Activator
 	mirrored.Adopter
+	mirrored.Positioner
 	mirrored.Writer
 } = (*Kind)(nil)
 
