@@ -214,6 +214,7 @@ func TestOnlyOperatorsManageMirrors(t *testing.T) {
 		"list", "status move", "verify move", "pause move", "resume move", "delete move", "accept-gaps move", "sync-leases move",
 		"update move --allow-clear-text", "promote move", "promote move --abort", "allow-writes orders",
 		"reverse back --yes --stream orders --from " + source.Endpoint(),
+		"check --stream orders --from " + source.Endpoint(),
 	} {
 		target.rejects("mirror "+line, exitFailed, "not authorized")
 	}

@@ -4,6 +4,7 @@ package mirror
 
 import (
 	"fmt"
+	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/runnel-io/runnel/client"
 	"github.com/runnel-io/runnel/client/packing"
 	"github.com/runnel-io/runnel/internal/lib/retry"
+	"github.com/runnel-io/runnel/internal/testkit/awsmodel"
 	"github.com/runnel-io/runnel/internal/testkit/processes"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
@@ -66,18 +68,56 @@ func TestKCLApplicationMoves(t *testing.T) {
 	}
 }
 
+// The other sources number their records much as Runnel does. The model of Kinesis does not.
+func TestKCLResumesAtOpaqueNumbers(t *testing.T) {
+	for retrieval, numbers := range map[string]awsmodel.Numbers{"POLLING": awsmodel.Arbitrary, "FANOUT": awsmodel.Published} {
+		t.Run(retrieval, func(t *testing.T) {
+			model := awsmodel.New(awsmodel.Options{Seed: testenv.Seed(t), Numbers: numbers, QueueCount: true, Disorder: time.Minute, EmptyRun: 5, ShortPages: true})
+			model.Ago(time.Hour)
+			source := model.CreateStream("orders", 1)
+			model.Ago(0)
+			for first := 0; first < 60; first += 10 {
+				if first == 10 {
+					source.Split(0)
+					model.PutItems("orders", awsmodel.Lease(awsmodel.ShardID(0), "SHARD_END"))
+				}
+				for _, key := range kclKeys {
+					if r := source.Put(key, aggregate(key, first)); first/10 == checkpointed/10 {
+						lease := awsmodel.Lease(awsmodel.ShardID(r.Shard), r.Number)
+						lease["checkpointSubSequenceNumber"] = awsmodel.Object{"N": fmt.Sprint(checkpointed % 10)}
+						model.PutItems("orders", lease)
+					}
+				}
+			}
+			server := httptest.NewServer(model)
+			t.Cleanup(server.Close)
+			target, from := startSite(t, 1), " --stream orders --lease-table orders --from "+server.URL
+			for _, command := range []string{"check" + from, "create move" + from, "status move --wait", "verify move", "promote move --quiet-for 2s"} {
+				target.run("mirror " + command)
+			}
+			putAggregates(t, target.kinesis(), 60, 80)
+			expectProcessed(t, startWorker(t, "v3", false, target.Cluster[0].URL(), "orders", "new", retrieval), checkpointed+1, 80)
+		})
+	}
+}
+
 func kclRecord(key string, n int) string { return fmt.Sprintf("%s-%d", key, n) }
 
-// putAggregates puts the records from first up to end for each key, ten in each aggregate.
+// aggregate returns ten records of a key.
+func aggregate(key string, first int) []byte {
+	var records []client.Record
+	for n := range 10 {
+		records = append(records, client.Record{PartitionKey: key, Data: []byte(kclRecord(key, first+n))})
+	}
+	return packing.Join(records)
+}
+
+// putAggregates puts the records from first up to end for each key.
 func putAggregates(t testing.TB, c *kinesis.Client, first, end int) {
 	t.Helper()
 	for ; first < end; first += 10 {
 		for _, key := range kclKeys {
-			var records []client.Record
-			for n := range 10 {
-				records = append(records, client.Record{PartitionKey: key, Data: []byte(kclRecord(key, first+n))})
-			}
-			_, err := c.PutRecord(t.Context(), &kinesis.PutRecordInput{StreamName: orders, PartitionKey: &key, Data: packing.Join(records)})
+			_, err := c.PutRecord(t.Context(), &kinesis.PutRecordInput{StreamName: orders, PartitionKey: &key, Data: aggregate(key, first)})
 			must(t, err)
 		}
 	}
