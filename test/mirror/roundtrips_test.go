@@ -43,11 +43,11 @@ func TestRoundTrips(t *testing.T) {
 		stops = append(stops, l.produce(r.primary.site), l.produce(r.standby.site))
 	}
 	r.startApplications()
+	r.awaitProgress() // so that the lease table exists
 	r.book.follow("Set up the standby")
 	// A trigger whose function has no role needs an owner in the standby.
 	r.standby.awaitOutput("function describe audit", "orders")
 	r.standby.run("function trigger set audit orders --enabled on")
-	r.awaitProgress()
 
 	reshard := func(shards int) func() {
 		return func() { r.primary.run(fmt.Sprint("stream reshard orders --shards ", shards)) }
