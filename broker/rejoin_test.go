@@ -19,10 +19,10 @@ func (c *copying) rejoin() {
 	local, err := streams.Describe(ctx, "s")
 	c.must(err)
 	r := mirror.Rejoin{Stream: c.id.Stream, Epoch: local.Role.Epoch - 1, Mirror: fmt.Sprint("m", local.Role.Epoch), Source: "other"}
-	c.wantCode("a rejoin after another change of the role", streams.Rejoin(ctx, r), stream.CodeFenced)
+	c.wantCode("a rejoin after another change of the role", streams.(mirror.Rejoiner).Rejoin(ctx, r), stream.CodeFenced)
 	r.Epoch++
-	c.must(streams.Rejoin(ctx, r))
-	c.must(streams.Rejoin(ctx, r))
+	c.must(streams.(mirror.Rejoiner).Rejoin(ctx, r))
+	c.must(streams.(mirror.Rejoiner).Rejoin(ctx, r))
 	progress, err := streams.Progress(ctx, c.id.Stream)
 	c.must(err)
 	if c.last = progress[0].Copied; c.last.Position != c.records[len(c.records)-1].Position {
@@ -109,7 +109,7 @@ func TestRejoinedShardReportsExpiredRecordsOfBothKinds(t *testing.T) {
 				}
 			}
 		}
-		if st, _ := c.groups.Get(c.shard().Group).Machine.Shard(c.id); len(st.Mirror.Earlier) > 9 || !st.Mirror.Oldest().Expired {
+		if st, _ := c.groups.Get(c.shard().Group).Machine.Shard(c.id); len(st.Mirror.Earlier.All) > 9 || !st.Mirror.Oldest().Expired {
 			t.Errorf("the shard keeps the runs %+v", st.Mirror.Earlier)
 		}
 	})

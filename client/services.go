@@ -42,6 +42,16 @@ func (c *Client) Mirrors() runnelv1.MirrorServiceClient {
 	return runnelv1.NewMirrorServiceClient(serviceConn{c})
 }
 
+// MirrorChecks is like Mirrors, for the service that tests a source.
+func (c *Client) MirrorChecks() runnelv1.MirrorCheckServiceClient {
+	return runnelv1.NewMirrorCheckServiceClient(serviceConn{c})
+}
+
+// MirrorStreams is like Mirrors, for the service that promotes, drops and watches single streams.
+func (c *Client) MirrorStreams() runnelv1.MirrorStreamServiceClient {
+	return runnelv1.NewMirrorStreamServiceClient(serviceConn{c})
+}
+
 type serviceConn struct{ c *Client }
 
 func (s serviceConn) Invoke(ctx context.Context, method string, req, resp any, opts ...grpc.CallOption) error {

@@ -17,9 +17,14 @@ type Mirror struct {
 	State mirror.State `json:"State"`
 	Epoch uint32       `json:"Epoch"`
 
-	// Run is the latest run of copied records. Only a shard that has rejoined a mirror has Earlier ones.
-	Run
-	Earlier []Run  `json:"Earlier,omitempty"`
+	// These describe the latest Run of copied records.
+	StoredAfter stream.Position `json:"StoredAfter,omitempty"`
+	StoredLast  stream.Position `json:"StoredLast"`
+	First       stream.Position `json:"First"`
+	Last        mirror.Place    `json:"Last"`
+	// Earlier is nil unless the shard has rejoined a mirror. The pointer keeps this released type comparable.
+	Earlier *EarlierRuns `json:"Earlier,omitempty"`
+
 	Records uint64 `json:"Records"` // ever copied
 	// FloorMs is like ShardLife.FloorMs, for the arrival times of the source.
 	FloorMs int64 `json:"FloorMs"`
@@ -45,9 +50,9 @@ func Visible(s ShardState) ShardState {
 	if s.LastArrivalMs >= s.FloorMs { // the group applies its own floor to the stored times
 		s.FloorMs = m.FloorMs
 	}
-	first, last := m.Oldest(), m.Run
-	if last.Empty() {
-		last = m.Earlier[len(m.Earlier)-1]
+	first, last := m.Oldest(), m.latest()
+	if earlier := m.earlier(); last.Empty() {
+		last = earlier[len(earlier)-1]
 	}
 	if first.StoredAfter == 0 {
 		s.FirstPosition = first.First

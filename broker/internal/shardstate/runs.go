@@ -35,29 +35,45 @@ type Run struct {
 // Empty reports whether the run has no record. Only the latest can be empty.
 func (r Run) Empty() bool { return r.StoredLast == r.StoredAfter }
 
+// EarlierRuns has the runs before the latest, oldest first. It is immutable and not empty.
+type EarlierRuns struct {
+	All []Run `json:"All"`
+}
+
+func (m *Mirror) earlier() []Run {
+	if m.Earlier == nil {
+		return nil
+	}
+	return m.Earlier.All
+}
+
+func (m *Mirror) latest() Run {
+	return Run{StoredAfter: m.StoredAfter, StoredLast: m.StoredLast, First: m.First, Last: m.Last}
+}
+
 // Runs iterates over the runs, oldest first. m may be nil.
 func (m *Mirror) Runs(yield func(Run) bool) {
 	if m == nil {
 		return
 	}
-	for _, r := range m.Earlier {
+	for _, r := range m.earlier() {
 		if !yield(r) {
 			return
 		}
 	}
-	yield(m.Run)
+	yield(m.latest())
 }
 
 // Oldest returns the first run. Only that can have foreign sequence numbers.
 func (m *Mirror) Oldest() Run {
-	if len(m.Earlier) > 0 {
-		return m.Earlier[0]
+	if m.Earlier != nil {
+		return m.Earlier.All[0]
 	}
-	return m.Run
+	return m.latest()
 }
 
 // HasCopies reports whether the shard has ever had a copied record in this group. m may be nil.
-func (m *Mirror) HasCopies() bool { return m != nil && (len(m.Earlier) > 0 || !m.Empty()) }
+func (m *Mirror) HasCopies() bool { return m != nil && (m.Earlier != nil || !m.latest().Empty()) }
 
 // RunAt returns the run that has a position of the group. ok is false for a record that was put. m may be nil.
 func (m *Mirror) RunAt(stored stream.Position) (_ Run, ok bool) {
@@ -77,10 +93,11 @@ func Rejoin(s *ShardState, epoch uint32, nowMs int64) {
 		return
 	}
 	if last := s.Total(); last.LastPosition != m.Last.Position {
-		if !m.Empty() {
-			m.Earlier = append(mergeExpired(m.Earlier, Stored(s.ShardLife).HorizonMs(nowMs)), m.Run)
+		if !m.latest().Empty() {
+			m.Earlier = &EarlierRuns{append(mergeExpired(m.earlier(), Stored(s.ShardLife).HorizonMs(nowMs)), m.latest())}
 		}
-		m.Run = Run{StoredAfter: s.LastPosition, StoredLast: s.LastPosition, Last: mirror.Place{Position: last.LastPosition, ArrivedMs: last.LastArrivalMs}}
+		m.StoredAfter, m.StoredLast = s.LastPosition, s.LastPosition
+		m.First, m.Last = 0, mirror.Place{Position: last.LastPosition, ArrivedMs: last.LastArrivalMs}
 	}
 	if m.Epoch = epoch; s.Phase == Open {
 		m.State = mirror.Copying
@@ -108,11 +125,11 @@ func mergeExpired(runs []Run, horizonMs int64) []Run {
 }
 
 // rejoined reports whether the state needs the part of a row that putRuns writes.
-func (m *Mirror) rejoined() bool { return m != nil && (m.StoredAfter != 0 || len(m.Earlier) > 0) }
+func (m *Mirror) rejoined() bool { return m != nil && (m.StoredAfter != 0 || m.Earlier != nil) }
 
 func putRuns(dst []byte, m *Mirror) []byte {
-	dst = varint.Append(dst, uint64(m.StoredAfter), uint64(len(m.Earlier)))
-	for _, r := range m.Earlier {
+	dst = varint.Append(dst, uint64(m.StoredAfter), uint64(len(m.earlier())))
+	for _, r := range m.earlier() {
 		dst = putPlace(varint.Append(dst, uint64(r.StoredAfter), uint64(r.StoredLast), uint64(r.First), uint64(bit(r.Expired))), r.Last)
 	}
 	return dst
@@ -122,7 +139,8 @@ func readRuns(r *staterows.Reader, m *Mirror) {
 	const minRunBytes = 7
 	m.StoredAfter = r.Position()
 	for range r.Count(minRunBytes) {
-		m.Earlier = append(m.Earlier, Run{StoredAfter: r.Position(), StoredLast: r.Position(), First: r.Position(), Expired: r.AtMost(1) == 1, Last: readPlace(r)})
+		run := Run{StoredAfter: r.Position(), StoredLast: r.Position(), First: r.Position(), Expired: r.AtMost(1) == 1, Last: readPlace(r)}
+		m.Earlier = &EarlierRuns{append(m.earlier(), run)}
 	}
 	r.Require(m.rejoined())
 }

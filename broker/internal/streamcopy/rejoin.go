@@ -9,14 +9,16 @@ import (
 	"github.com/runnel-io/runnel/raftlog"
 )
 
+var _ mirror.Rejoiner = (*Service)(nil)
+
 var callRejoin = cluster.Call[mirror.Rejoin, cluster.Empty]{Name: "copy.rejoin", Idempotent: true}
 
-// CheckRejoin implements mirror.Streams.
+// CheckRejoin implements mirror.Rejoiner.
 func (svc *Service) CheckRejoin(ctx context.Context) error {
 	return svc.cluster.RequireVersion(ctx, metadata.VersionStrictAuth, "keeping a stream as a copy")
 }
 
-// Rejoin implements mirror.Streams.
+// Rejoin implements mirror.Rejoiner.
 func (svc *Service) Rejoin(ctx context.Context, c mirror.Rejoin) error {
 	if c.Mirror == "" || max(len(c.Mirror), len(c.Source)) > mirror.MaxIdentityBytes {
 		return invalid("the identities of a mirror and its source must have 1 to %d bytes", mirror.MaxIdentityBytes)

@@ -38,15 +38,19 @@ type Streams interface {
 	// AllowWrites reverses StopWrites.
 	AllowWrites(ctx context.Context, id stream.StreamID, by string) error
 
+	// Describe describes a stream of this cluster as a source.
+	Describe(ctx context.Context, name string) (Local, error)
+}
+
+// Rejoiner is the part of the broker that keeps a former primary's streams. Every Streams of a broker implements
+// it; the released interface cannot gain methods.
+type Rejoiner interface {
 	// Rejoin makes a stopped stream the copy of the stream that has taken its place. It keeps its records, and
 	// takes the copies that follow them. The caller must have checked that the other stream continues from
 	// exactly those records. It fails with CodeFenced if the stream's role has changed since that check.
 	Rejoin(ctx context.Context, r Rejoin) error
 	// CheckRejoin fails if the cluster's format version does not allow Rejoin.
 	CheckRejoin(ctx context.Context) error
-
-	// Describe describes a stream of this cluster as a source.
-	Describe(ctx context.Context, name string) (Local, error)
 }
 
 // Create defines a copy.

@@ -18,7 +18,7 @@ func Rejoin(t testing.TB, b *broker.Broker, name string) *Copy {
 	c.must(c.streams.StopWrites(t.Context(), s.ID, ""))
 	s, err = c.streams.Describe(t.Context(), name)
 	c.must(err)
-	c.must(c.streams.Rejoin(t.Context(), mirror.Rejoin{Stream: s.ID, Epoch: s.Role.Epoch, Mirror: fmt.Sprint("m", s.Role.Epoch), Source: "other"}))
+	c.must(c.streams.(mirror.Rejoiner).Rejoin(t.Context(), mirror.Rejoin{Stream: s.ID, Epoch: s.Role.Epoch, Mirror: fmt.Sprint("m", s.Role.Epoch), Source: "other"}))
 	progress, err := c.streams.Progress(t.Context(), s.ID)
 	c.must(err)
 	c.ID = s.ID

@@ -1507,7 +1507,7 @@ const file_mirror_v1_source_proto_rawDesc = "" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +
 	"\bidentity\x18\x02 \x01(\tR\bidentity\x12\x16\n" +
 	"\x06mirror\x18\x03 \x01(\tR\x06mirror\"\x19\n" +
-	"\x17ReportPromotionResponse2\xf6\x06\n" +
+	"\x17ReportPromotionResponse2\x8e\x06\n" +
 	"\rSourceService\x12Q\n" +
 	"\bIdentify\x12!.runnel.mirror.v1.IdentifyRequest\x1a\".runnel.mirror.v1.IdentifyResponse\x12Z\n" +
 	"\vListStreams\x12$.runnel.mirror.v1.ListStreamsRequest\x1a%.runnel.mirror.v1.ListStreamsResponse\x12Q\n" +
@@ -1519,7 +1519,8 @@ const file_mirror_v1_source_proto_rawDesc = "" +
 	"\n" +
 	"GetStandby\x12#.runnel.mirror.v1.GetStandbyRequest\x1a$.runnel.mirror.v1.GetStandbyResponse\x12W\n" +
 	"\n" +
-	"SetStandby\x12#.runnel.mirror.v1.SetStandbyRequest\x1a$.runnel.mirror.v1.SetStandbyResponse\x12f\n" +
+	"SetStandby\x12#.runnel.mirror.v1.SetStandbyRequest\x1a$.runnel.mirror.v1.SetStandbyResponse2z\n" +
+	"\x10PromotionService\x12f\n" +
 	"\x0fReportPromotion\x12(.runnel.mirror.v1.ReportPromotionRequest\x1a).runnel.mirror.v1.ReportPromotionResponseB\xbb\x01\n" +
 	"\x14com.runnel.mirror.v1B\vSourceProtoP\x01Z4github.com/runnel-io/runnel/proto/mirror/v1;mirrorv1\xa2\x02\x03RMX\xaa\x02\x10Runnel.Mirror.V1\xca\x02\x10Runnel\\Mirror\\V1\xe2\x02\x1cRunnel\\Mirror\\V1\\GPBMetadata\xea\x02\x12Runnel::Mirror::V1b\x06proto3"
 
@@ -1574,7 +1575,7 @@ var file_mirror_v1_source_proto_depIdxs = []int32{
 	15, // 9: runnel.mirror.v1.SourceService.SetWrites:input_type -> runnel.mirror.v1.SetWritesRequest
 	17, // 10: runnel.mirror.v1.SourceService.GetStandby:input_type -> runnel.mirror.v1.GetStandbyRequest
 	19, // 11: runnel.mirror.v1.SourceService.SetStandby:input_type -> runnel.mirror.v1.SetStandbyRequest
-	21, // 12: runnel.mirror.v1.SourceService.ReportPromotion:input_type -> runnel.mirror.v1.ReportPromotionRequest
+	21, // 12: runnel.mirror.v1.PromotionService.ReportPromotion:input_type -> runnel.mirror.v1.ReportPromotionRequest
 	1,  // 13: runnel.mirror.v1.SourceService.Identify:output_type -> runnel.mirror.v1.IdentifyResponse
 	3,  // 14: runnel.mirror.v1.SourceService.ListStreams:output_type -> runnel.mirror.v1.ListStreamsResponse
 	5,  // 15: runnel.mirror.v1.SourceService.Describe:output_type -> runnel.mirror.v1.DescribeResponse
@@ -1584,7 +1585,7 @@ var file_mirror_v1_source_proto_depIdxs = []int32{
 	16, // 19: runnel.mirror.v1.SourceService.SetWrites:output_type -> runnel.mirror.v1.SetWritesResponse
 	18, // 20: runnel.mirror.v1.SourceService.GetStandby:output_type -> runnel.mirror.v1.GetStandbyResponse
 	20, // 21: runnel.mirror.v1.SourceService.SetStandby:output_type -> runnel.mirror.v1.SetStandbyResponse
-	22, // 22: runnel.mirror.v1.SourceService.ReportPromotion:output_type -> runnel.mirror.v1.ReportPromotionResponse
+	22, // 22: runnel.mirror.v1.PromotionService.ReportPromotion:output_type -> runnel.mirror.v1.ReportPromotionResponse
 	13, // [13:23] is the sub-list for method output_type
 	3,  // [3:13] is the sub-list for method input_type
 	3,  // [3:3] is the sub-list for extension type_name
@@ -1605,7 +1606,7 @@ func file_mirror_v1_source_proto_init() {
 			NumEnums:      0,
 			NumMessages:   23,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_mirror_v1_source_proto_goTypes,
 		DependencyIndexes: file_mirror_v1_source_proto_depIdxs,

@@ -21,16 +21,15 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	SourceService_Identify_FullMethodName        = "/runnel.mirror.v1.SourceService/Identify"
-	SourceService_ListStreams_FullMethodName     = "/runnel.mirror.v1.SourceService/ListStreams"
-	SourceService_Describe_FullMethodName        = "/runnel.mirror.v1.SourceService/Describe"
-	SourceService_GetProgress_FullMethodName     = "/runnel.mirror.v1.SourceService/GetProgress"
-	SourceService_Read_FullMethodName            = "/runnel.mirror.v1.SourceService/Read"
-	SourceService_Watch_FullMethodName           = "/runnel.mirror.v1.SourceService/Watch"
-	SourceService_SetWrites_FullMethodName       = "/runnel.mirror.v1.SourceService/SetWrites"
-	SourceService_GetStandby_FullMethodName      = "/runnel.mirror.v1.SourceService/GetStandby"
-	SourceService_SetStandby_FullMethodName      = "/runnel.mirror.v1.SourceService/SetStandby"
-	SourceService_ReportPromotion_FullMethodName = "/runnel.mirror.v1.SourceService/ReportPromotion"
+	SourceService_Identify_FullMethodName    = "/runnel.mirror.v1.SourceService/Identify"
+	SourceService_ListStreams_FullMethodName = "/runnel.mirror.v1.SourceService/ListStreams"
+	SourceService_Describe_FullMethodName    = "/runnel.mirror.v1.SourceService/Describe"
+	SourceService_GetProgress_FullMethodName = "/runnel.mirror.v1.SourceService/GetProgress"
+	SourceService_Read_FullMethodName        = "/runnel.mirror.v1.SourceService/Read"
+	SourceService_Watch_FullMethodName       = "/runnel.mirror.v1.SourceService/Watch"
+	SourceService_SetWrites_FullMethodName   = "/runnel.mirror.v1.SourceService/SetWrites"
+	SourceService_GetStandby_FullMethodName  = "/runnel.mirror.v1.SourceService/GetStandby"
+	SourceService_SetStandby_FullMethodName  = "/runnel.mirror.v1.SourceService/SetStandby"
 )
 
 // SourceServiceClient is the client API for SourceService service.
@@ -57,9 +56,6 @@ type SourceServiceClient interface {
 	// SetStandby stops or resumes the queues, triggers and delivery streams of a stream. It must follow
 	// a SetWrites with the same value.
 	SetStandby(ctx context.Context, in *SetStandbyRequest, opts ...grpc.CallOption) (*SetStandbyResponse, error)
-	// ReportPromotion says that a copy of a stream accepts puts in another cluster. The node raises an alarm for
-	// a minute, while the stream accepts puts too. It stores nothing.
-	ReportPromotion(ctx context.Context, in *ReportPromotionRequest, opts ...grpc.CallOption) (*ReportPromotionResponse, error)
 }
 
 type sourceServiceClient struct {
@@ -166,16 +162,6 @@ func (c *sourceServiceClient) SetStandby(ctx context.Context, in *SetStandbyRequ
 	return out, nil
 }
 
-func (c *sourceServiceClient) ReportPromotion(ctx context.Context, in *ReportPromotionRequest, opts ...grpc.CallOption) (*ReportPromotionResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ReportPromotionResponse)
-	err := c.cc.Invoke(ctx, SourceService_ReportPromotion_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // SourceServiceServer is the server API for SourceService service.
 // All implementations must embed UnimplementedSourceServiceServer
 // for forward compatibility.
@@ -200,9 +186,6 @@ type SourceServiceServer interface {
 	// SetStandby stops or resumes the queues, triggers and delivery streams of a stream. It must follow
 	// a SetWrites with the same value.
 	SetStandby(context.Context, *SetStandbyRequest) (*SetStandbyResponse, error)
-	// ReportPromotion says that a copy of a stream accepts puts in another cluster. The node raises an alarm for
-	// a minute, while the stream accepts puts too. It stores nothing.
-	ReportPromotion(context.Context, *ReportPromotionRequest) (*ReportPromotionResponse, error)
 	mustEmbedUnimplementedSourceServiceServer()
 }
 
@@ -239,9 +222,6 @@ func (UnimplementedSourceServiceServer) GetStandby(context.Context, *GetStandbyR
 }
 func (UnimplementedSourceServiceServer) SetStandby(context.Context, *SetStandbyRequest) (*SetStandbyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetStandby not implemented")
-}
-func (UnimplementedSourceServiceServer) ReportPromotion(context.Context, *ReportPromotionRequest) (*ReportPromotionResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ReportPromotion not implemented")
 }
 func (UnimplementedSourceServiceServer) mustEmbedUnimplementedSourceServiceServer() {}
 func (UnimplementedSourceServiceServer) testEmbeddedByValue()                       {}
@@ -404,24 +384,6 @@ func _SourceService_SetStandby_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
-func _SourceService_ReportPromotion_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ReportPromotionRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(SourceServiceServer).ReportPromotion(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: SourceService_ReportPromotion_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(SourceServiceServer).ReportPromotion(ctx, req.(*ReportPromotionRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // SourceService_ServiceDesc is the grpc.ServiceDesc for SourceService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -457,10 +419,6 @@ var SourceService_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "SetStandby",
 			Handler:    _SourceService_SetStandby_Handler,
 		},
-		{
-			MethodName: "ReportPromotion",
-			Handler:    _SourceService_ReportPromotion_Handler,
-		},
 	},
 	Streams: []grpc.StreamDesc{
 		{
@@ -476,5 +434,115 @@ var SourceService_ServiceDesc = grpc.ServiceDesc{
 			ClientStreams: true,
 		},
 	},
+	Metadata: "mirror/v1/source.proto",
+}
+
+const (
+	PromotionService_ReportPromotion_FullMethodName = "/runnel.mirror.v1.PromotionService/ReportPromotion"
+)
+
+// PromotionServiceClient is the client API for PromotionService service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// PromotionService is served beside SourceService, with the same rules for `stream` and `identity`.
+type PromotionServiceClient interface {
+	// ReportPromotion says that a copy of a stream accepts puts in another cluster. The node raises an alarm for
+	// a minute, while the stream accepts puts too. It stores nothing.
+	ReportPromotion(ctx context.Context, in *ReportPromotionRequest, opts ...grpc.CallOption) (*ReportPromotionResponse, error)
+}
+
+type promotionServiceClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewPromotionServiceClient(cc grpc.ClientConnInterface) PromotionServiceClient {
+	return &promotionServiceClient{cc}
+}
+
+func (c *promotionServiceClient) ReportPromotion(ctx context.Context, in *ReportPromotionRequest, opts ...grpc.CallOption) (*ReportPromotionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReportPromotionResponse)
+	err := c.cc.Invoke(ctx, PromotionService_ReportPromotion_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// PromotionServiceServer is the server API for PromotionService service.
+// All implementations must embed UnimplementedPromotionServiceServer
+// for forward compatibility.
+//
+// PromotionService is served beside SourceService, with the same rules for `stream` and `identity`.
+type PromotionServiceServer interface {
+	// ReportPromotion says that a copy of a stream accepts puts in another cluster. The node raises an alarm for
+	// a minute, while the stream accepts puts too. It stores nothing.
+	ReportPromotion(context.Context, *ReportPromotionRequest) (*ReportPromotionResponse, error)
+	mustEmbedUnimplementedPromotionServiceServer()
+}
+
+// UnimplementedPromotionServiceServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedPromotionServiceServer struct{}
+
+func (UnimplementedPromotionServiceServer) ReportPromotion(context.Context, *ReportPromotionRequest) (*ReportPromotionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReportPromotion not implemented")
+}
+func (UnimplementedPromotionServiceServer) mustEmbedUnimplementedPromotionServiceServer() {}
+func (UnimplementedPromotionServiceServer) testEmbeddedByValue()                          {}
+
+// UnsafePromotionServiceServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to PromotionServiceServer will
+// result in compilation errors.
+type UnsafePromotionServiceServer interface {
+	mustEmbedUnimplementedPromotionServiceServer()
+}
+
+func RegisterPromotionServiceServer(s grpc.ServiceRegistrar, srv PromotionServiceServer) {
+	// If the following call panics, it indicates UnimplementedPromotionServiceServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&PromotionService_ServiceDesc, srv)
+}
+
+func _PromotionService_ReportPromotion_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReportPromotionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PromotionServiceServer).ReportPromotion(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PromotionService_ReportPromotion_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PromotionServiceServer).ReportPromotion(ctx, req.(*ReportPromotionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// PromotionService_ServiceDesc is the grpc.ServiceDesc for PromotionService service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var PromotionService_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "runnel.mirror.v1.PromotionService",
+	HandlerType: (*PromotionServiceServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "ReportPromotion",
+			Handler:    _PromotionService_ReportPromotion_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
 	Metadata: "mirror/v1/source.proto",
 }

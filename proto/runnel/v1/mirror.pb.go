@@ -3780,10 +3780,9 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x16MIRROR_STATE_PROMOTING\x10\x04\x12\x19\n" +
 	"\x15MIRROR_STATE_ABORTING\x10\x05\x12\x19\n" +
 	"\x15MIRROR_STATE_PROMOTED\x10\x06\x12\x18\n" +
-	"\x14MIRROR_STATE_DROPPED\x10\a2\x89\x0f\n" +
+	"\x14MIRROR_STATE_DROPPED\x10\a2\xc6\t\n" +
 	"\rMirrorService\x12O\n" +
-	"\fCreateMirror\x12\x1e.runnel.v1.CreateMirrorRequest\x1a\x1f.runnel.v1.CreateMirrorResponse\x12N\n" +
-	"\vCheckMirror\x12\x1d.runnel.v1.CheckMirrorRequest\x1a\x1e.runnel.v1.CheckMirrorResponse0\x01\x12F\n" +
+	"\fCreateMirror\x12\x1e.runnel.v1.CreateMirrorRequest\x1a\x1f.runnel.v1.CreateMirrorResponse\x12F\n" +
 	"\tGetMirror\x12\x1b.runnel.v1.GetMirrorRequest\x1a\x1c.runnel.v1.GetMirrorResponse\x12L\n" +
 	"\vListMirrors\x12\x1d.runnel.v1.ListMirrorsRequest\x1a\x1e.runnel.v1.ListMirrorsResponse\x12O\n" +
 	"\fUpdateMirror\x12\x1e.runnel.v1.UpdateMirrorRequest\x1a\x1f.runnel.v1.UpdateMirrorResponse\x12L\n" +
@@ -3793,16 +3792,19 @@ const file_runnel_v1_mirror_proto_rawDesc = "" +
 	"\x15AcknowledgeMirrorGaps\x12'.runnel.v1.AcknowledgeMirrorGapsRequest\x1a(.runnel.v1.AcknowledgeMirrorGapsResponse\x12Q\n" +
 	"\fVerifyMirror\x12\x1e.runnel.v1.VerifyMirrorRequest\x1a\x1f.runnel.v1.VerifyMirrorResponse0\x01\x12R\n" +
 	"\rPromoteMirror\x12\x1f.runnel.v1.PromoteMirrorRequest\x1a .runnel.v1.PromoteMirrorResponse\x12g\n" +
-	"\x14AbortMirrorPromotion\x12&.runnel.v1.AbortMirrorPromotionRequest\x1a'.runnel.v1.AbortMirrorPromotionResponse\x12g\n" +
+	"\x14AbortMirrorPromotion\x12&.runnel.v1.AbortMirrorPromotionRequest\x1a'.runnel.v1.AbortMirrorPromotionResponse\x12^\n" +
+	"\x11AllowStreamWrites\x12#.runnel.v1.AllowStreamWritesRequest\x1a$.runnel.v1.AllowStreamWritesResponse\x12T\n" +
+	"\rReverseMirror\x12\x1f.runnel.v1.ReverseMirrorRequest\x1a .runnel.v1.ReverseMirrorResponse0\x01\x12[\n" +
+	"\x10CopyMirrorLeases\x12\".runnel.v1.CopyMirrorLeasesRequest\x1a#.runnel.v1.CopyMirrorLeasesResponse2d\n" +
+	"\x12MirrorCheckService\x12N\n" +
+	"\vCheckMirror\x12\x1d.runnel.v1.CheckMirrorRequest\x1a\x1e.runnel.v1.CheckMirrorResponse0\x012\x88\x05\n" +
+	"\x13MirrorStreamService\x12g\n" +
 	"\x14PromoteMirrorStreams\x12&.runnel.v1.PromoteMirrorStreamsRequest\x1a'.runnel.v1.PromoteMirrorStreamsResponse\x12|\n" +
 	"\x1bAbortMirrorStreamsPromotion\x12-.runnel.v1.AbortMirrorStreamsPromotionRequest\x1a..runnel.v1.AbortMirrorStreamsPromotionResponse\x12^\n" +
 	"\x11DropMirrorStreams\x12#.runnel.v1.DropMirrorStreamsRequest\x1a$.runnel.v1.DropMirrorStreamsResponse\x12d\n" +
 	"\x13ResumeMirrorStreams\x12%.runnel.v1.ResumeMirrorStreamsRequest\x1a&.runnel.v1.ResumeMirrorStreamsResponse\x12^\n" +
 	"\x11ListMirrorWatches\x12#.runnel.v1.ListMirrorWatchesRequest\x1a$.runnel.v1.ListMirrorWatchesResponse\x12d\n" +
-	"\x13DeleteMirrorWatches\x12%.runnel.v1.DeleteMirrorWatchesRequest\x1a&.runnel.v1.DeleteMirrorWatchesResponse\x12^\n" +
-	"\x11AllowStreamWrites\x12#.runnel.v1.AllowStreamWritesRequest\x1a$.runnel.v1.AllowStreamWritesResponse\x12T\n" +
-	"\rReverseMirror\x12\x1f.runnel.v1.ReverseMirrorRequest\x1a .runnel.v1.ReverseMirrorResponse0\x01\x12[\n" +
-	"\x10CopyMirrorLeases\x12\".runnel.v1.CopyMirrorLeasesRequest\x1a#.runnel.v1.CopyMirrorLeasesResponseB\x97\x01\n" +
+	"\x13DeleteMirrorWatches\x12%.runnel.v1.DeleteMirrorWatchesRequest\x1a&.runnel.v1.DeleteMirrorWatchesResponseB\x97\x01\n" +
 	"\rcom.runnel.v1B\vMirrorProtoP\x01Z4github.com/runnel-io/runnel/proto/runnel/v1;runnelv1\xa2\x02\x03RXX\xaa\x02\tRunnel.V1\xca\x02\tRunnel\\V1\xe2\x02\x15Runnel\\V1\\GPBMetadata\xea\x02\n" +
 	"Runnel::V1b\x06proto3"
 
@@ -3911,47 +3913,47 @@ var file_runnel_v1_mirror_proto_depIdxs = []int32{
 	2,  // 28: runnel.v1.ReverseMirrorRequest.spec:type_name -> runnel.v1.MirrorSpec
 	10, // 29: runnel.v1.CopyMirrorLeasesResponse.tables:type_name -> runnel.v1.MirrorLeaseTable
 	13, // 30: runnel.v1.MirrorService.CreateMirror:input_type -> runnel.v1.CreateMirrorRequest
-	15, // 31: runnel.v1.MirrorService.CheckMirror:input_type -> runnel.v1.CheckMirrorRequest
-	17, // 32: runnel.v1.MirrorService.GetMirror:input_type -> runnel.v1.GetMirrorRequest
-	19, // 33: runnel.v1.MirrorService.ListMirrors:input_type -> runnel.v1.ListMirrorsRequest
-	21, // 34: runnel.v1.MirrorService.UpdateMirror:input_type -> runnel.v1.UpdateMirrorRequest
-	23, // 35: runnel.v1.MirrorService.PauseMirror:input_type -> runnel.v1.PauseMirrorRequest
-	25, // 36: runnel.v1.MirrorService.ResumeMirror:input_type -> runnel.v1.ResumeMirrorRequest
-	27, // 37: runnel.v1.MirrorService.DeleteMirror:input_type -> runnel.v1.DeleteMirrorRequest
-	29, // 38: runnel.v1.MirrorService.AcknowledgeMirrorGaps:input_type -> runnel.v1.AcknowledgeMirrorGapsRequest
-	31, // 39: runnel.v1.MirrorService.VerifyMirror:input_type -> runnel.v1.VerifyMirrorRequest
-	33, // 40: runnel.v1.MirrorService.PromoteMirror:input_type -> runnel.v1.PromoteMirrorRequest
-	35, // 41: runnel.v1.MirrorService.AbortMirrorPromotion:input_type -> runnel.v1.AbortMirrorPromotionRequest
-	37, // 42: runnel.v1.MirrorService.PromoteMirrorStreams:input_type -> runnel.v1.PromoteMirrorStreamsRequest
-	39, // 43: runnel.v1.MirrorService.AbortMirrorStreamsPromotion:input_type -> runnel.v1.AbortMirrorStreamsPromotionRequest
-	41, // 44: runnel.v1.MirrorService.DropMirrorStreams:input_type -> runnel.v1.DropMirrorStreamsRequest
-	43, // 45: runnel.v1.MirrorService.ResumeMirrorStreams:input_type -> runnel.v1.ResumeMirrorStreamsRequest
-	45, // 46: runnel.v1.MirrorService.ListMirrorWatches:input_type -> runnel.v1.ListMirrorWatchesRequest
-	47, // 47: runnel.v1.MirrorService.DeleteMirrorWatches:input_type -> runnel.v1.DeleteMirrorWatchesRequest
-	49, // 48: runnel.v1.MirrorService.AllowStreamWrites:input_type -> runnel.v1.AllowStreamWritesRequest
-	51, // 49: runnel.v1.MirrorService.ReverseMirror:input_type -> runnel.v1.ReverseMirrorRequest
-	53, // 50: runnel.v1.MirrorService.CopyMirrorLeases:input_type -> runnel.v1.CopyMirrorLeasesRequest
+	17, // 31: runnel.v1.MirrorService.GetMirror:input_type -> runnel.v1.GetMirrorRequest
+	19, // 32: runnel.v1.MirrorService.ListMirrors:input_type -> runnel.v1.ListMirrorsRequest
+	21, // 33: runnel.v1.MirrorService.UpdateMirror:input_type -> runnel.v1.UpdateMirrorRequest
+	23, // 34: runnel.v1.MirrorService.PauseMirror:input_type -> runnel.v1.PauseMirrorRequest
+	25, // 35: runnel.v1.MirrorService.ResumeMirror:input_type -> runnel.v1.ResumeMirrorRequest
+	27, // 36: runnel.v1.MirrorService.DeleteMirror:input_type -> runnel.v1.DeleteMirrorRequest
+	29, // 37: runnel.v1.MirrorService.AcknowledgeMirrorGaps:input_type -> runnel.v1.AcknowledgeMirrorGapsRequest
+	31, // 38: runnel.v1.MirrorService.VerifyMirror:input_type -> runnel.v1.VerifyMirrorRequest
+	33, // 39: runnel.v1.MirrorService.PromoteMirror:input_type -> runnel.v1.PromoteMirrorRequest
+	35, // 40: runnel.v1.MirrorService.AbortMirrorPromotion:input_type -> runnel.v1.AbortMirrorPromotionRequest
+	49, // 41: runnel.v1.MirrorService.AllowStreamWrites:input_type -> runnel.v1.AllowStreamWritesRequest
+	51, // 42: runnel.v1.MirrorService.ReverseMirror:input_type -> runnel.v1.ReverseMirrorRequest
+	53, // 43: runnel.v1.MirrorService.CopyMirrorLeases:input_type -> runnel.v1.CopyMirrorLeasesRequest
+	15, // 44: runnel.v1.MirrorCheckService.CheckMirror:input_type -> runnel.v1.CheckMirrorRequest
+	37, // 45: runnel.v1.MirrorStreamService.PromoteMirrorStreams:input_type -> runnel.v1.PromoteMirrorStreamsRequest
+	39, // 46: runnel.v1.MirrorStreamService.AbortMirrorStreamsPromotion:input_type -> runnel.v1.AbortMirrorStreamsPromotionRequest
+	41, // 47: runnel.v1.MirrorStreamService.DropMirrorStreams:input_type -> runnel.v1.DropMirrorStreamsRequest
+	43, // 48: runnel.v1.MirrorStreamService.ResumeMirrorStreams:input_type -> runnel.v1.ResumeMirrorStreamsRequest
+	45, // 49: runnel.v1.MirrorStreamService.ListMirrorWatches:input_type -> runnel.v1.ListMirrorWatchesRequest
+	47, // 50: runnel.v1.MirrorStreamService.DeleteMirrorWatches:input_type -> runnel.v1.DeleteMirrorWatchesRequest
 	14, // 51: runnel.v1.MirrorService.CreateMirror:output_type -> runnel.v1.CreateMirrorResponse
-	16, // 52: runnel.v1.MirrorService.CheckMirror:output_type -> runnel.v1.CheckMirrorResponse
-	18, // 53: runnel.v1.MirrorService.GetMirror:output_type -> runnel.v1.GetMirrorResponse
-	20, // 54: runnel.v1.MirrorService.ListMirrors:output_type -> runnel.v1.ListMirrorsResponse
-	22, // 55: runnel.v1.MirrorService.UpdateMirror:output_type -> runnel.v1.UpdateMirrorResponse
-	24, // 56: runnel.v1.MirrorService.PauseMirror:output_type -> runnel.v1.PauseMirrorResponse
-	26, // 57: runnel.v1.MirrorService.ResumeMirror:output_type -> runnel.v1.ResumeMirrorResponse
-	28, // 58: runnel.v1.MirrorService.DeleteMirror:output_type -> runnel.v1.DeleteMirrorResponse
-	30, // 59: runnel.v1.MirrorService.AcknowledgeMirrorGaps:output_type -> runnel.v1.AcknowledgeMirrorGapsResponse
-	32, // 60: runnel.v1.MirrorService.VerifyMirror:output_type -> runnel.v1.VerifyMirrorResponse
-	34, // 61: runnel.v1.MirrorService.PromoteMirror:output_type -> runnel.v1.PromoteMirrorResponse
-	36, // 62: runnel.v1.MirrorService.AbortMirrorPromotion:output_type -> runnel.v1.AbortMirrorPromotionResponse
-	38, // 63: runnel.v1.MirrorService.PromoteMirrorStreams:output_type -> runnel.v1.PromoteMirrorStreamsResponse
-	40, // 64: runnel.v1.MirrorService.AbortMirrorStreamsPromotion:output_type -> runnel.v1.AbortMirrorStreamsPromotionResponse
-	42, // 65: runnel.v1.MirrorService.DropMirrorStreams:output_type -> runnel.v1.DropMirrorStreamsResponse
-	44, // 66: runnel.v1.MirrorService.ResumeMirrorStreams:output_type -> runnel.v1.ResumeMirrorStreamsResponse
-	46, // 67: runnel.v1.MirrorService.ListMirrorWatches:output_type -> runnel.v1.ListMirrorWatchesResponse
-	48, // 68: runnel.v1.MirrorService.DeleteMirrorWatches:output_type -> runnel.v1.DeleteMirrorWatchesResponse
-	50, // 69: runnel.v1.MirrorService.AllowStreamWrites:output_type -> runnel.v1.AllowStreamWritesResponse
-	52, // 70: runnel.v1.MirrorService.ReverseMirror:output_type -> runnel.v1.ReverseMirrorResponse
-	54, // 71: runnel.v1.MirrorService.CopyMirrorLeases:output_type -> runnel.v1.CopyMirrorLeasesResponse
+	18, // 52: runnel.v1.MirrorService.GetMirror:output_type -> runnel.v1.GetMirrorResponse
+	20, // 53: runnel.v1.MirrorService.ListMirrors:output_type -> runnel.v1.ListMirrorsResponse
+	22, // 54: runnel.v1.MirrorService.UpdateMirror:output_type -> runnel.v1.UpdateMirrorResponse
+	24, // 55: runnel.v1.MirrorService.PauseMirror:output_type -> runnel.v1.PauseMirrorResponse
+	26, // 56: runnel.v1.MirrorService.ResumeMirror:output_type -> runnel.v1.ResumeMirrorResponse
+	28, // 57: runnel.v1.MirrorService.DeleteMirror:output_type -> runnel.v1.DeleteMirrorResponse
+	30, // 58: runnel.v1.MirrorService.AcknowledgeMirrorGaps:output_type -> runnel.v1.AcknowledgeMirrorGapsResponse
+	32, // 59: runnel.v1.MirrorService.VerifyMirror:output_type -> runnel.v1.VerifyMirrorResponse
+	34, // 60: runnel.v1.MirrorService.PromoteMirror:output_type -> runnel.v1.PromoteMirrorResponse
+	36, // 61: runnel.v1.MirrorService.AbortMirrorPromotion:output_type -> runnel.v1.AbortMirrorPromotionResponse
+	50, // 62: runnel.v1.MirrorService.AllowStreamWrites:output_type -> runnel.v1.AllowStreamWritesResponse
+	52, // 63: runnel.v1.MirrorService.ReverseMirror:output_type -> runnel.v1.ReverseMirrorResponse
+	54, // 64: runnel.v1.MirrorService.CopyMirrorLeases:output_type -> runnel.v1.CopyMirrorLeasesResponse
+	16, // 65: runnel.v1.MirrorCheckService.CheckMirror:output_type -> runnel.v1.CheckMirrorResponse
+	38, // 66: runnel.v1.MirrorStreamService.PromoteMirrorStreams:output_type -> runnel.v1.PromoteMirrorStreamsResponse
+	40, // 67: runnel.v1.MirrorStreamService.AbortMirrorStreamsPromotion:output_type -> runnel.v1.AbortMirrorStreamsPromotionResponse
+	42, // 68: runnel.v1.MirrorStreamService.DropMirrorStreams:output_type -> runnel.v1.DropMirrorStreamsResponse
+	44, // 69: runnel.v1.MirrorStreamService.ResumeMirrorStreams:output_type -> runnel.v1.ResumeMirrorStreamsResponse
+	46, // 70: runnel.v1.MirrorStreamService.ListMirrorWatches:output_type -> runnel.v1.ListMirrorWatchesResponse
+	48, // 71: runnel.v1.MirrorStreamService.DeleteMirrorWatches:output_type -> runnel.v1.DeleteMirrorWatchesResponse
 	51, // [51:72] is the sub-list for method output_type
 	30, // [30:51] is the sub-list for method input_type
 	30, // [30:30] is the sub-list for extension type_name
@@ -3973,7 +3975,7 @@ func file_runnel_v1_mirror_proto_init() {
 			NumEnums:      2,
 			NumMessages:   55,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   3,
 		},
 		GoTypes:           file_runnel_v1_mirror_proto_goTypes,
 		DependencyIndexes: file_runnel_v1_mirror_proto_depIdxs,

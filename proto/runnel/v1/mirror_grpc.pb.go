@@ -19,27 +19,20 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	MirrorService_CreateMirror_FullMethodName                = "/runnel.v1.MirrorService/CreateMirror"
-	MirrorService_CheckMirror_FullMethodName                 = "/runnel.v1.MirrorService/CheckMirror"
-	MirrorService_GetMirror_FullMethodName                   = "/runnel.v1.MirrorService/GetMirror"
-	MirrorService_ListMirrors_FullMethodName                 = "/runnel.v1.MirrorService/ListMirrors"
-	MirrorService_UpdateMirror_FullMethodName                = "/runnel.v1.MirrorService/UpdateMirror"
-	MirrorService_PauseMirror_FullMethodName                 = "/runnel.v1.MirrorService/PauseMirror"
-	MirrorService_ResumeMirror_FullMethodName                = "/runnel.v1.MirrorService/ResumeMirror"
-	MirrorService_DeleteMirror_FullMethodName                = "/runnel.v1.MirrorService/DeleteMirror"
-	MirrorService_AcknowledgeMirrorGaps_FullMethodName       = "/runnel.v1.MirrorService/AcknowledgeMirrorGaps"
-	MirrorService_VerifyMirror_FullMethodName                = "/runnel.v1.MirrorService/VerifyMirror"
-	MirrorService_PromoteMirror_FullMethodName               = "/runnel.v1.MirrorService/PromoteMirror"
-	MirrorService_AbortMirrorPromotion_FullMethodName        = "/runnel.v1.MirrorService/AbortMirrorPromotion"
-	MirrorService_PromoteMirrorStreams_FullMethodName        = "/runnel.v1.MirrorService/PromoteMirrorStreams"
-	MirrorService_AbortMirrorStreamsPromotion_FullMethodName = "/runnel.v1.MirrorService/AbortMirrorStreamsPromotion"
-	MirrorService_DropMirrorStreams_FullMethodName           = "/runnel.v1.MirrorService/DropMirrorStreams"
-	MirrorService_ResumeMirrorStreams_FullMethodName         = "/runnel.v1.MirrorService/ResumeMirrorStreams"
-	MirrorService_ListMirrorWatches_FullMethodName           = "/runnel.v1.MirrorService/ListMirrorWatches"
-	MirrorService_DeleteMirrorWatches_FullMethodName         = "/runnel.v1.MirrorService/DeleteMirrorWatches"
-	MirrorService_AllowStreamWrites_FullMethodName           = "/runnel.v1.MirrorService/AllowStreamWrites"
-	MirrorService_ReverseMirror_FullMethodName               = "/runnel.v1.MirrorService/ReverseMirror"
-	MirrorService_CopyMirrorLeases_FullMethodName            = "/runnel.v1.MirrorService/CopyMirrorLeases"
+	MirrorService_CreateMirror_FullMethodName          = "/runnel.v1.MirrorService/CreateMirror"
+	MirrorService_GetMirror_FullMethodName             = "/runnel.v1.MirrorService/GetMirror"
+	MirrorService_ListMirrors_FullMethodName           = "/runnel.v1.MirrorService/ListMirrors"
+	MirrorService_UpdateMirror_FullMethodName          = "/runnel.v1.MirrorService/UpdateMirror"
+	MirrorService_PauseMirror_FullMethodName           = "/runnel.v1.MirrorService/PauseMirror"
+	MirrorService_ResumeMirror_FullMethodName          = "/runnel.v1.MirrorService/ResumeMirror"
+	MirrorService_DeleteMirror_FullMethodName          = "/runnel.v1.MirrorService/DeleteMirror"
+	MirrorService_AcknowledgeMirrorGaps_FullMethodName = "/runnel.v1.MirrorService/AcknowledgeMirrorGaps"
+	MirrorService_VerifyMirror_FullMethodName          = "/runnel.v1.MirrorService/VerifyMirror"
+	MirrorService_PromoteMirror_FullMethodName         = "/runnel.v1.MirrorService/PromoteMirror"
+	MirrorService_AbortMirrorPromotion_FullMethodName  = "/runnel.v1.MirrorService/AbortMirrorPromotion"
+	MirrorService_AllowStreamWrites_FullMethodName     = "/runnel.v1.MirrorService/AllowStreamWrites"
+	MirrorService_ReverseMirror_FullMethodName         = "/runnel.v1.MirrorService/ReverseMirror"
+	MirrorService_CopyMirrorLeases_FullMethodName      = "/runnel.v1.MirrorService/CopyMirrorLeases"
 )
 
 // MirrorServiceClient is the client API for MirrorService service.
@@ -51,8 +44,6 @@ const (
 type MirrorServiceClient interface {
 	// CreateMirror checks the source and stores the mirror. It never overwrites a local stream.
 	CreateMirror(ctx context.Context, in *CreateMirrorRequest, opts ...grpc.CallOption) (*CreateMirrorResponse, error)
-	// CheckMirror reads from a source to find out whether a mirror would work. It changes nothing on either side.
-	CheckMirror(ctx context.Context, in *CheckMirrorRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CheckMirrorResponse], error)
 	// GetMirror returns a mirror with the status of its streams. It does not call the source.
 	GetMirror(ctx context.Context, in *GetMirrorRequest, opts ...grpc.CallOption) (*GetMirrorResponse, error)
 	// ListMirrors returns all mirrors by name, without their streams.
@@ -75,22 +66,6 @@ type MirrorServiceClient interface {
 	// AbortMirrorPromotion ends a planned promotion that has not begun to make copies writable. The
 	// state is ABORTING until the source accepts writes again.
 	AbortMirrorPromotion(ctx context.Context, in *AbortMirrorPromotionRequest, opts ...grpc.CallOption) (*AbortMirrorPromotionResponse, error)
-	// PromoteMirrorStreams is PromoteMirror for some streams, while the mirror goes on copying the others.
-	// Poll GetMirror until their states are PROMOTED. A mirror runs one promotion at a time, and a forced one
-	// replaces another only if it covers all its streams. It needs format version 7.
-	PromoteMirrorStreams(ctx context.Context, in *PromoteMirrorStreamsRequest, opts ...grpc.CallOption) (*PromoteMirrorStreamsResponse, error)
-	// AbortMirrorStreamsPromotion is AbortMirrorPromotion, but fails if the promotion also covers other streams.
-	AbortMirrorStreamsPromotion(ctx context.Context, in *AbortMirrorStreamsPromotionRequest, opts ...grpc.CallOption) (*AbortMirrorStreamsPromotionResponse, error)
-	// DropMirrorStreams stops copying some streams, even if a pattern matches them, and deletes their copies.
-	// Repeat the call if it fails. It needs format version 7.
-	DropMirrorStreams(ctx context.Context, in *DropMirrorStreamsRequest, opts ...grpc.CallOption) (*DropMirrorStreamsResponse, error)
-	// ResumeMirrorStreams copies dropped streams again, and tries stopped ones again.
-	ResumeMirrorStreams(ctx context.Context, in *ResumeMirrorStreamsRequest, opts ...grpc.CallOption) (*ResumeMirrorStreamsResponse, error)
-	// ListMirrorWatches returns the promoted streams whose former sources are watched for writes. A watch
-	// begins with a promotion in format version 7, and outlives its mirror.
-	ListMirrorWatches(ctx context.Context, in *ListMirrorWatchesRequest, opts ...grpc.CallOption) (*ListMirrorWatchesResponse, error)
-	// DeleteMirrorWatches ends watches, and so their alarms.
-	DeleteMirrorWatches(ctx context.Context, in *DeleteMirrorWatchesRequest, opts ...grpc.CallOption) (*DeleteMirrorWatchesResponse, error)
 	// AllowStreamWrites is for a source. It restarts a stream that was stopped by the promotion of
 	// a cluster that has been lost since. It also promotes a copy whose mirror no longer exists.
 	AllowStreamWrites(ctx context.Context, in *AllowStreamWritesRequest, opts ...grpc.CallOption) (*AllowStreamWritesResponse, error)
@@ -120,25 +95,6 @@ func (c *mirrorServiceClient) CreateMirror(ctx context.Context, in *CreateMirror
 	}
 	return out, nil
 }
-
-func (c *mirrorServiceClient) CheckMirror(ctx context.Context, in *CheckMirrorRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CheckMirrorResponse], error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &MirrorService_ServiceDesc.Streams[0], MirrorService_CheckMirror_FullMethodName, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	x := &grpc.GenericClientStream[CheckMirrorRequest, CheckMirrorResponse]{ClientStream: stream}
-	if err := x.ClientStream.SendMsg(in); err != nil {
-		return nil, err
-	}
-	if err := x.ClientStream.CloseSend(); err != nil {
-		return nil, err
-	}
-	return x, nil
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type MirrorService_CheckMirrorClient = grpc.ServerStreamingClient[CheckMirrorResponse]
 
 func (c *mirrorServiceClient) GetMirror(ctx context.Context, in *GetMirrorRequest, opts ...grpc.CallOption) (*GetMirrorResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -212,7 +168,7 @@ func (c *mirrorServiceClient) AcknowledgeMirrorGaps(ctx context.Context, in *Ack
 
 func (c *mirrorServiceClient) VerifyMirror(ctx context.Context, in *VerifyMirrorRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifyMirrorResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &MirrorService_ServiceDesc.Streams[1], MirrorService_VerifyMirror_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &MirrorService_ServiceDesc.Streams[0], MirrorService_VerifyMirror_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -249,66 +205,6 @@ func (c *mirrorServiceClient) AbortMirrorPromotion(ctx context.Context, in *Abor
 	return out, nil
 }
 
-func (c *mirrorServiceClient) PromoteMirrorStreams(ctx context.Context, in *PromoteMirrorStreamsRequest, opts ...grpc.CallOption) (*PromoteMirrorStreamsResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(PromoteMirrorStreamsResponse)
-	err := c.cc.Invoke(ctx, MirrorService_PromoteMirrorStreams_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *mirrorServiceClient) AbortMirrorStreamsPromotion(ctx context.Context, in *AbortMirrorStreamsPromotionRequest, opts ...grpc.CallOption) (*AbortMirrorStreamsPromotionResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(AbortMirrorStreamsPromotionResponse)
-	err := c.cc.Invoke(ctx, MirrorService_AbortMirrorStreamsPromotion_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *mirrorServiceClient) DropMirrorStreams(ctx context.Context, in *DropMirrorStreamsRequest, opts ...grpc.CallOption) (*DropMirrorStreamsResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(DropMirrorStreamsResponse)
-	err := c.cc.Invoke(ctx, MirrorService_DropMirrorStreams_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *mirrorServiceClient) ResumeMirrorStreams(ctx context.Context, in *ResumeMirrorStreamsRequest, opts ...grpc.CallOption) (*ResumeMirrorStreamsResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ResumeMirrorStreamsResponse)
-	err := c.cc.Invoke(ctx, MirrorService_ResumeMirrorStreams_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *mirrorServiceClient) ListMirrorWatches(ctx context.Context, in *ListMirrorWatchesRequest, opts ...grpc.CallOption) (*ListMirrorWatchesResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ListMirrorWatchesResponse)
-	err := c.cc.Invoke(ctx, MirrorService_ListMirrorWatches_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *mirrorServiceClient) DeleteMirrorWatches(ctx context.Context, in *DeleteMirrorWatchesRequest, opts ...grpc.CallOption) (*DeleteMirrorWatchesResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(DeleteMirrorWatchesResponse)
-	err := c.cc.Invoke(ctx, MirrorService_DeleteMirrorWatches_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *mirrorServiceClient) AllowStreamWrites(ctx context.Context, in *AllowStreamWritesRequest, opts ...grpc.CallOption) (*AllowStreamWritesResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(AllowStreamWritesResponse)
@@ -321,7 +217,7 @@ func (c *mirrorServiceClient) AllowStreamWrites(ctx context.Context, in *AllowSt
 
 func (c *mirrorServiceClient) ReverseMirror(ctx context.Context, in *ReverseMirrorRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReverseMirrorResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &MirrorService_ServiceDesc.Streams[2], MirrorService_ReverseMirror_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &MirrorService_ServiceDesc.Streams[1], MirrorService_ReverseMirror_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -357,8 +253,6 @@ func (c *mirrorServiceClient) CopyMirrorLeases(ctx context.Context, in *CopyMirr
 type MirrorServiceServer interface {
 	// CreateMirror checks the source and stores the mirror. It never overwrites a local stream.
 	CreateMirror(context.Context, *CreateMirrorRequest) (*CreateMirrorResponse, error)
-	// CheckMirror reads from a source to find out whether a mirror would work. It changes nothing on either side.
-	CheckMirror(*CheckMirrorRequest, grpc.ServerStreamingServer[CheckMirrorResponse]) error
 	// GetMirror returns a mirror with the status of its streams. It does not call the source.
 	GetMirror(context.Context, *GetMirrorRequest) (*GetMirrorResponse, error)
 	// ListMirrors returns all mirrors by name, without their streams.
@@ -381,22 +275,6 @@ type MirrorServiceServer interface {
 	// AbortMirrorPromotion ends a planned promotion that has not begun to make copies writable. The
 	// state is ABORTING until the source accepts writes again.
 	AbortMirrorPromotion(context.Context, *AbortMirrorPromotionRequest) (*AbortMirrorPromotionResponse, error)
-	// PromoteMirrorStreams is PromoteMirror for some streams, while the mirror goes on copying the others.
-	// Poll GetMirror until their states are PROMOTED. A mirror runs one promotion at a time, and a forced one
-	// replaces another only if it covers all its streams. It needs format version 7.
-	PromoteMirrorStreams(context.Context, *PromoteMirrorStreamsRequest) (*PromoteMirrorStreamsResponse, error)
-	// AbortMirrorStreamsPromotion is AbortMirrorPromotion, but fails if the promotion also covers other streams.
-	AbortMirrorStreamsPromotion(context.Context, *AbortMirrorStreamsPromotionRequest) (*AbortMirrorStreamsPromotionResponse, error)
-	// DropMirrorStreams stops copying some streams, even if a pattern matches them, and deletes their copies.
-	// Repeat the call if it fails. It needs format version 7.
-	DropMirrorStreams(context.Context, *DropMirrorStreamsRequest) (*DropMirrorStreamsResponse, error)
-	// ResumeMirrorStreams copies dropped streams again, and tries stopped ones again.
-	ResumeMirrorStreams(context.Context, *ResumeMirrorStreamsRequest) (*ResumeMirrorStreamsResponse, error)
-	// ListMirrorWatches returns the promoted streams whose former sources are watched for writes. A watch
-	// begins with a promotion in format version 7, and outlives its mirror.
-	ListMirrorWatches(context.Context, *ListMirrorWatchesRequest) (*ListMirrorWatchesResponse, error)
-	// DeleteMirrorWatches ends watches, and so their alarms.
-	DeleteMirrorWatches(context.Context, *DeleteMirrorWatchesRequest) (*DeleteMirrorWatchesResponse, error)
 	// AllowStreamWrites is for a source. It restarts a stream that was stopped by the promotion of
 	// a cluster that has been lost since. It also promotes a copy whose mirror no longer exists.
 	AllowStreamWrites(context.Context, *AllowStreamWritesRequest) (*AllowStreamWritesResponse, error)
@@ -419,9 +297,6 @@ type UnimplementedMirrorServiceServer struct{}
 
 func (UnimplementedMirrorServiceServer) CreateMirror(context.Context, *CreateMirrorRequest) (*CreateMirrorResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CreateMirror not implemented")
-}
-func (UnimplementedMirrorServiceServer) CheckMirror(*CheckMirrorRequest, grpc.ServerStreamingServer[CheckMirrorResponse]) error {
-	return status.Error(codes.Unimplemented, "method CheckMirror not implemented")
 }
 func (UnimplementedMirrorServiceServer) GetMirror(context.Context, *GetMirrorRequest) (*GetMirrorResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetMirror not implemented")
@@ -452,24 +327,6 @@ func (UnimplementedMirrorServiceServer) PromoteMirror(context.Context, *PromoteM
 }
 func (UnimplementedMirrorServiceServer) AbortMirrorPromotion(context.Context, *AbortMirrorPromotionRequest) (*AbortMirrorPromotionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AbortMirrorPromotion not implemented")
-}
-func (UnimplementedMirrorServiceServer) PromoteMirrorStreams(context.Context, *PromoteMirrorStreamsRequest) (*PromoteMirrorStreamsResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method PromoteMirrorStreams not implemented")
-}
-func (UnimplementedMirrorServiceServer) AbortMirrorStreamsPromotion(context.Context, *AbortMirrorStreamsPromotionRequest) (*AbortMirrorStreamsPromotionResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method AbortMirrorStreamsPromotion not implemented")
-}
-func (UnimplementedMirrorServiceServer) DropMirrorStreams(context.Context, *DropMirrorStreamsRequest) (*DropMirrorStreamsResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method DropMirrorStreams not implemented")
-}
-func (UnimplementedMirrorServiceServer) ResumeMirrorStreams(context.Context, *ResumeMirrorStreamsRequest) (*ResumeMirrorStreamsResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ResumeMirrorStreams not implemented")
-}
-func (UnimplementedMirrorServiceServer) ListMirrorWatches(context.Context, *ListMirrorWatchesRequest) (*ListMirrorWatchesResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ListMirrorWatches not implemented")
-}
-func (UnimplementedMirrorServiceServer) DeleteMirrorWatches(context.Context, *DeleteMirrorWatchesRequest) (*DeleteMirrorWatchesResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method DeleteMirrorWatches not implemented")
 }
 func (UnimplementedMirrorServiceServer) AllowStreamWrites(context.Context, *AllowStreamWritesRequest) (*AllowStreamWritesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AllowStreamWrites not implemented")
@@ -518,17 +375,6 @@ func _MirrorService_CreateMirror_Handler(srv interface{}, ctx context.Context, d
 	}
 	return interceptor(ctx, in, info, handler)
 }
-
-func _MirrorService_CheckMirror_Handler(srv interface{}, stream grpc.ServerStream) error {
-	m := new(CheckMirrorRequest)
-	if err := stream.RecvMsg(m); err != nil {
-		return err
-	}
-	return srv.(MirrorServiceServer).CheckMirror(m, &grpc.GenericServerStream[CheckMirrorRequest, CheckMirrorResponse]{ServerStream: stream})
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type MirrorService_CheckMirrorServer = grpc.ServerStreamingServer[CheckMirrorResponse]
 
 func _MirrorService_GetMirror_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetMirrorRequest)
@@ -703,114 +549,6 @@ func _MirrorService_AbortMirrorPromotion_Handler(srv interface{}, ctx context.Co
 	return interceptor(ctx, in, info, handler)
 }
 
-func _MirrorService_PromoteMirrorStreams_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(PromoteMirrorStreamsRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(MirrorServiceServer).PromoteMirrorStreams(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: MirrorService_PromoteMirrorStreams_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(MirrorServiceServer).PromoteMirrorStreams(ctx, req.(*PromoteMirrorStreamsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _MirrorService_AbortMirrorStreamsPromotion_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(AbortMirrorStreamsPromotionRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(MirrorServiceServer).AbortMirrorStreamsPromotion(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: MirrorService_AbortMirrorStreamsPromotion_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(MirrorServiceServer).AbortMirrorStreamsPromotion(ctx, req.(*AbortMirrorStreamsPromotionRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _MirrorService_DropMirrorStreams_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(DropMirrorStreamsRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(MirrorServiceServer).DropMirrorStreams(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: MirrorService_DropMirrorStreams_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(MirrorServiceServer).DropMirrorStreams(ctx, req.(*DropMirrorStreamsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _MirrorService_ResumeMirrorStreams_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ResumeMirrorStreamsRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(MirrorServiceServer).ResumeMirrorStreams(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: MirrorService_ResumeMirrorStreams_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(MirrorServiceServer).ResumeMirrorStreams(ctx, req.(*ResumeMirrorStreamsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _MirrorService_ListMirrorWatches_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ListMirrorWatchesRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(MirrorServiceServer).ListMirrorWatches(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: MirrorService_ListMirrorWatches_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(MirrorServiceServer).ListMirrorWatches(ctx, req.(*ListMirrorWatchesRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _MirrorService_DeleteMirrorWatches_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(DeleteMirrorWatchesRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(MirrorServiceServer).DeleteMirrorWatches(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: MirrorService_DeleteMirrorWatches_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(MirrorServiceServer).DeleteMirrorWatches(ctx, req.(*DeleteMirrorWatchesRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _MirrorService_AllowStreamWrites_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(AllowStreamWritesRequest)
 	if err := dec(in); err != nil {
@@ -906,30 +644,6 @@ var MirrorService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _MirrorService_AbortMirrorPromotion_Handler,
 		},
 		{
-			MethodName: "PromoteMirrorStreams",
-			Handler:    _MirrorService_PromoteMirrorStreams_Handler,
-		},
-		{
-			MethodName: "AbortMirrorStreamsPromotion",
-			Handler:    _MirrorService_AbortMirrorStreamsPromotion_Handler,
-		},
-		{
-			MethodName: "DropMirrorStreams",
-			Handler:    _MirrorService_DropMirrorStreams_Handler,
-		},
-		{
-			MethodName: "ResumeMirrorStreams",
-			Handler:    _MirrorService_ResumeMirrorStreams_Handler,
-		},
-		{
-			MethodName: "ListMirrorWatches",
-			Handler:    _MirrorService_ListMirrorWatches_Handler,
-		},
-		{
-			MethodName: "DeleteMirrorWatches",
-			Handler:    _MirrorService_DeleteMirrorWatches_Handler,
-		},
-		{
 			MethodName: "AllowStreamWrites",
 			Handler:    _MirrorService_AllowStreamWrites_Handler,
 		},
@@ -939,11 +653,6 @@ var MirrorService_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams: []grpc.StreamDesc{
-		{
-			StreamName:    "CheckMirror",
-			Handler:       _MirrorService_CheckMirror_Handler,
-			ServerStreams: true,
-		},
 		{
 			StreamName:    "VerifyMirror",
 			Handler:       _MirrorService_VerifyMirror_Handler,
@@ -955,5 +664,432 @@ var MirrorService_ServiceDesc = grpc.ServiceDesc{
 			ServerStreams: true,
 		},
 	},
+	Metadata: "runnel/v1/mirror.proto",
+}
+
+const (
+	MirrorCheckService_CheckMirror_FullMethodName = "/runnel.v1.MirrorCheckService/CheckMirror"
+)
+
+// MirrorCheckServiceClient is the client API for MirrorCheckService service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// MirrorCheckService tests sources for MirrorService. It is for operators.
+type MirrorCheckServiceClient interface {
+	// CheckMirror reads from a source to find out whether a mirror would work. It changes nothing on either side.
+	CheckMirror(ctx context.Context, in *CheckMirrorRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CheckMirrorResponse], error)
+}
+
+type mirrorCheckServiceClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewMirrorCheckServiceClient(cc grpc.ClientConnInterface) MirrorCheckServiceClient {
+	return &mirrorCheckServiceClient{cc}
+}
+
+func (c *mirrorCheckServiceClient) CheckMirror(ctx context.Context, in *CheckMirrorRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CheckMirrorResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &MirrorCheckService_ServiceDesc.Streams[0], MirrorCheckService_CheckMirror_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[CheckMirrorRequest, CheckMirrorResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type MirrorCheckService_CheckMirrorClient = grpc.ServerStreamingClient[CheckMirrorResponse]
+
+// MirrorCheckServiceServer is the server API for MirrorCheckService service.
+// All implementations must embed UnimplementedMirrorCheckServiceServer
+// for forward compatibility.
+//
+// MirrorCheckService tests sources for MirrorService. It is for operators.
+type MirrorCheckServiceServer interface {
+	// CheckMirror reads from a source to find out whether a mirror would work. It changes nothing on either side.
+	CheckMirror(*CheckMirrorRequest, grpc.ServerStreamingServer[CheckMirrorResponse]) error
+	mustEmbedUnimplementedMirrorCheckServiceServer()
+}
+
+// UnimplementedMirrorCheckServiceServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedMirrorCheckServiceServer struct{}
+
+func (UnimplementedMirrorCheckServiceServer) CheckMirror(*CheckMirrorRequest, grpc.ServerStreamingServer[CheckMirrorResponse]) error {
+	return status.Error(codes.Unimplemented, "method CheckMirror not implemented")
+}
+func (UnimplementedMirrorCheckServiceServer) mustEmbedUnimplementedMirrorCheckServiceServer() {}
+func (UnimplementedMirrorCheckServiceServer) testEmbeddedByValue()                            {}
+
+// UnsafeMirrorCheckServiceServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to MirrorCheckServiceServer will
+// result in compilation errors.
+type UnsafeMirrorCheckServiceServer interface {
+	mustEmbedUnimplementedMirrorCheckServiceServer()
+}
+
+func RegisterMirrorCheckServiceServer(s grpc.ServiceRegistrar, srv MirrorCheckServiceServer) {
+	// If the following call panics, it indicates UnimplementedMirrorCheckServiceServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&MirrorCheckService_ServiceDesc, srv)
+}
+
+func _MirrorCheckService_CheckMirror_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(CheckMirrorRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(MirrorCheckServiceServer).CheckMirror(m, &grpc.GenericServerStream[CheckMirrorRequest, CheckMirrorResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type MirrorCheckService_CheckMirrorServer = grpc.ServerStreamingServer[CheckMirrorResponse]
+
+// MirrorCheckService_ServiceDesc is the grpc.ServiceDesc for MirrorCheckService service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var MirrorCheckService_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "runnel.v1.MirrorCheckService",
+	HandlerType: (*MirrorCheckServiceServer)(nil),
+	Methods:     []grpc.MethodDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "CheckMirror",
+			Handler:       _MirrorCheckService_CheckMirror_Handler,
+			ServerStreams: true,
+		},
+	},
+	Metadata: "runnel/v1/mirror.proto",
+}
+
+const (
+	MirrorStreamService_PromoteMirrorStreams_FullMethodName        = "/runnel.v1.MirrorStreamService/PromoteMirrorStreams"
+	MirrorStreamService_AbortMirrorStreamsPromotion_FullMethodName = "/runnel.v1.MirrorStreamService/AbortMirrorStreamsPromotion"
+	MirrorStreamService_DropMirrorStreams_FullMethodName           = "/runnel.v1.MirrorStreamService/DropMirrorStreams"
+	MirrorStreamService_ResumeMirrorStreams_FullMethodName         = "/runnel.v1.MirrorStreamService/ResumeMirrorStreams"
+	MirrorStreamService_ListMirrorWatches_FullMethodName           = "/runnel.v1.MirrorStreamService/ListMirrorWatches"
+	MirrorStreamService_DeleteMirrorWatches_FullMethodName         = "/runnel.v1.MirrorStreamService/DeleteMirrorWatches"
+)
+
+// MirrorStreamServiceClient is the client API for MirrorStreamService service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// MirrorStreamService acts on single streams of the mirrors of MirrorService. It is for operators.
+type MirrorStreamServiceClient interface {
+	// PromoteMirrorStreams is PromoteMirror for some streams, while the mirror goes on copying the others.
+	// Poll GetMirror until their states are PROMOTED. A mirror runs one promotion at a time, and a forced one
+	// replaces another only if it covers all its streams. It needs format version 7.
+	PromoteMirrorStreams(ctx context.Context, in *PromoteMirrorStreamsRequest, opts ...grpc.CallOption) (*PromoteMirrorStreamsResponse, error)
+	// AbortMirrorStreamsPromotion is AbortMirrorPromotion, but fails if the promotion also covers other streams.
+	AbortMirrorStreamsPromotion(ctx context.Context, in *AbortMirrorStreamsPromotionRequest, opts ...grpc.CallOption) (*AbortMirrorStreamsPromotionResponse, error)
+	// DropMirrorStreams stops copying some streams, even if a pattern matches them, and deletes their copies.
+	// Repeat the call if it fails. It needs format version 7.
+	DropMirrorStreams(ctx context.Context, in *DropMirrorStreamsRequest, opts ...grpc.CallOption) (*DropMirrorStreamsResponse, error)
+	// ResumeMirrorStreams copies dropped streams again, and tries stopped ones again.
+	ResumeMirrorStreams(ctx context.Context, in *ResumeMirrorStreamsRequest, opts ...grpc.CallOption) (*ResumeMirrorStreamsResponse, error)
+	// ListMirrorWatches returns the promoted streams whose former sources are watched for writes. A watch
+	// begins with a promotion in format version 7, and outlives its mirror.
+	ListMirrorWatches(ctx context.Context, in *ListMirrorWatchesRequest, opts ...grpc.CallOption) (*ListMirrorWatchesResponse, error)
+	// DeleteMirrorWatches ends watches, and so their alarms.
+	DeleteMirrorWatches(ctx context.Context, in *DeleteMirrorWatchesRequest, opts ...grpc.CallOption) (*DeleteMirrorWatchesResponse, error)
+}
+
+type mirrorStreamServiceClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewMirrorStreamServiceClient(cc grpc.ClientConnInterface) MirrorStreamServiceClient {
+	return &mirrorStreamServiceClient{cc}
+}
+
+func (c *mirrorStreamServiceClient) PromoteMirrorStreams(ctx context.Context, in *PromoteMirrorStreamsRequest, opts ...grpc.CallOption) (*PromoteMirrorStreamsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PromoteMirrorStreamsResponse)
+	err := c.cc.Invoke(ctx, MirrorStreamService_PromoteMirrorStreams_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *mirrorStreamServiceClient) AbortMirrorStreamsPromotion(ctx context.Context, in *AbortMirrorStreamsPromotionRequest, opts ...grpc.CallOption) (*AbortMirrorStreamsPromotionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AbortMirrorStreamsPromotionResponse)
+	err := c.cc.Invoke(ctx, MirrorStreamService_AbortMirrorStreamsPromotion_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *mirrorStreamServiceClient) DropMirrorStreams(ctx context.Context, in *DropMirrorStreamsRequest, opts ...grpc.CallOption) (*DropMirrorStreamsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DropMirrorStreamsResponse)
+	err := c.cc.Invoke(ctx, MirrorStreamService_DropMirrorStreams_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *mirrorStreamServiceClient) ResumeMirrorStreams(ctx context.Context, in *ResumeMirrorStreamsRequest, opts ...grpc.CallOption) (*ResumeMirrorStreamsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResumeMirrorStreamsResponse)
+	err := c.cc.Invoke(ctx, MirrorStreamService_ResumeMirrorStreams_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *mirrorStreamServiceClient) ListMirrorWatches(ctx context.Context, in *ListMirrorWatchesRequest, opts ...grpc.CallOption) (*ListMirrorWatchesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListMirrorWatchesResponse)
+	err := c.cc.Invoke(ctx, MirrorStreamService_ListMirrorWatches_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *mirrorStreamServiceClient) DeleteMirrorWatches(ctx context.Context, in *DeleteMirrorWatchesRequest, opts ...grpc.CallOption) (*DeleteMirrorWatchesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteMirrorWatchesResponse)
+	err := c.cc.Invoke(ctx, MirrorStreamService_DeleteMirrorWatches_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// MirrorStreamServiceServer is the server API for MirrorStreamService service.
+// All implementations must embed UnimplementedMirrorStreamServiceServer
+// for forward compatibility.
+//
+// MirrorStreamService acts on single streams of the mirrors of MirrorService. It is for operators.
+type MirrorStreamServiceServer interface {
+	// PromoteMirrorStreams is PromoteMirror for some streams, while the mirror goes on copying the others.
+	// Poll GetMirror until their states are PROMOTED. A mirror runs one promotion at a time, and a forced one
+	// replaces another only if it covers all its streams. It needs format version 7.
+	PromoteMirrorStreams(context.Context, *PromoteMirrorStreamsRequest) (*PromoteMirrorStreamsResponse, error)
+	// AbortMirrorStreamsPromotion is AbortMirrorPromotion, but fails if the promotion also covers other streams.
+	AbortMirrorStreamsPromotion(context.Context, *AbortMirrorStreamsPromotionRequest) (*AbortMirrorStreamsPromotionResponse, error)
+	// DropMirrorStreams stops copying some streams, even if a pattern matches them, and deletes their copies.
+	// Repeat the call if it fails. It needs format version 7.
+	DropMirrorStreams(context.Context, *DropMirrorStreamsRequest) (*DropMirrorStreamsResponse, error)
+	// ResumeMirrorStreams copies dropped streams again, and tries stopped ones again.
+	ResumeMirrorStreams(context.Context, *ResumeMirrorStreamsRequest) (*ResumeMirrorStreamsResponse, error)
+	// ListMirrorWatches returns the promoted streams whose former sources are watched for writes. A watch
+	// begins with a promotion in format version 7, and outlives its mirror.
+	ListMirrorWatches(context.Context, *ListMirrorWatchesRequest) (*ListMirrorWatchesResponse, error)
+	// DeleteMirrorWatches ends watches, and so their alarms.
+	DeleteMirrorWatches(context.Context, *DeleteMirrorWatchesRequest) (*DeleteMirrorWatchesResponse, error)
+	mustEmbedUnimplementedMirrorStreamServiceServer()
+}
+
+// UnimplementedMirrorStreamServiceServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedMirrorStreamServiceServer struct{}
+
+func (UnimplementedMirrorStreamServiceServer) PromoteMirrorStreams(context.Context, *PromoteMirrorStreamsRequest) (*PromoteMirrorStreamsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PromoteMirrorStreams not implemented")
+}
+func (UnimplementedMirrorStreamServiceServer) AbortMirrorStreamsPromotion(context.Context, *AbortMirrorStreamsPromotionRequest) (*AbortMirrorStreamsPromotionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AbortMirrorStreamsPromotion not implemented")
+}
+func (UnimplementedMirrorStreamServiceServer) DropMirrorStreams(context.Context, *DropMirrorStreamsRequest) (*DropMirrorStreamsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DropMirrorStreams not implemented")
+}
+func (UnimplementedMirrorStreamServiceServer) ResumeMirrorStreams(context.Context, *ResumeMirrorStreamsRequest) (*ResumeMirrorStreamsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResumeMirrorStreams not implemented")
+}
+func (UnimplementedMirrorStreamServiceServer) ListMirrorWatches(context.Context, *ListMirrorWatchesRequest) (*ListMirrorWatchesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListMirrorWatches not implemented")
+}
+func (UnimplementedMirrorStreamServiceServer) DeleteMirrorWatches(context.Context, *DeleteMirrorWatchesRequest) (*DeleteMirrorWatchesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeleteMirrorWatches not implemented")
+}
+func (UnimplementedMirrorStreamServiceServer) mustEmbedUnimplementedMirrorStreamServiceServer() {}
+func (UnimplementedMirrorStreamServiceServer) testEmbeddedByValue()                             {}
+
+// UnsafeMirrorStreamServiceServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to MirrorStreamServiceServer will
+// result in compilation errors.
+type UnsafeMirrorStreamServiceServer interface {
+	mustEmbedUnimplementedMirrorStreamServiceServer()
+}
+
+func RegisterMirrorStreamServiceServer(s grpc.ServiceRegistrar, srv MirrorStreamServiceServer) {
+	// If the following call panics, it indicates UnimplementedMirrorStreamServiceServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&MirrorStreamService_ServiceDesc, srv)
+}
+
+func _MirrorStreamService_PromoteMirrorStreams_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PromoteMirrorStreamsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorStreamServiceServer).PromoteMirrorStreams(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorStreamService_PromoteMirrorStreams_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorStreamServiceServer).PromoteMirrorStreams(ctx, req.(*PromoteMirrorStreamsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MirrorStreamService_AbortMirrorStreamsPromotion_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AbortMirrorStreamsPromotionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorStreamServiceServer).AbortMirrorStreamsPromotion(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorStreamService_AbortMirrorStreamsPromotion_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorStreamServiceServer).AbortMirrorStreamsPromotion(ctx, req.(*AbortMirrorStreamsPromotionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MirrorStreamService_DropMirrorStreams_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DropMirrorStreamsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorStreamServiceServer).DropMirrorStreams(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorStreamService_DropMirrorStreams_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorStreamServiceServer).DropMirrorStreams(ctx, req.(*DropMirrorStreamsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MirrorStreamService_ResumeMirrorStreams_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResumeMirrorStreamsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorStreamServiceServer).ResumeMirrorStreams(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorStreamService_ResumeMirrorStreams_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorStreamServiceServer).ResumeMirrorStreams(ctx, req.(*ResumeMirrorStreamsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MirrorStreamService_ListMirrorWatches_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListMirrorWatchesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorStreamServiceServer).ListMirrorWatches(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorStreamService_ListMirrorWatches_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorStreamServiceServer).ListMirrorWatches(ctx, req.(*ListMirrorWatchesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MirrorStreamService_DeleteMirrorWatches_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteMirrorWatchesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MirrorStreamServiceServer).DeleteMirrorWatches(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MirrorStreamService_DeleteMirrorWatches_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MirrorStreamServiceServer).DeleteMirrorWatches(ctx, req.(*DeleteMirrorWatchesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// MirrorStreamService_ServiceDesc is the grpc.ServiceDesc for MirrorStreamService service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var MirrorStreamService_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "runnel.v1.MirrorStreamService",
+	HandlerType: (*MirrorStreamServiceServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "PromoteMirrorStreams",
+			Handler:    _MirrorStreamService_PromoteMirrorStreams_Handler,
+		},
+		{
+			MethodName: "AbortMirrorStreamsPromotion",
+			Handler:    _MirrorStreamService_AbortMirrorStreamsPromotion_Handler,
+		},
+		{
+			MethodName: "DropMirrorStreams",
+			Handler:    _MirrorStreamService_DropMirrorStreams_Handler,
+		},
+		{
+			MethodName: "ResumeMirrorStreams",
+			Handler:    _MirrorStreamService_ResumeMirrorStreams_Handler,
+		},
+		{
+			MethodName: "ListMirrorWatches",
+			Handler:    _MirrorStreamService_ListMirrorWatches_Handler,
+		},
+		{
+			MethodName: "DeleteMirrorWatches",
+			Handler:    _MirrorStreamService_DeleteMirrorWatches_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
 	Metadata: "runnel/v1/mirror.proto",
 }

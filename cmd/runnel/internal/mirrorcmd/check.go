@@ -48,7 +48,7 @@ the mirror would have. The exit code is 1 if a check has failed.`,
 		if err := c.completeSpec(cmd, spec); err != nil {
 			return err
 		}
-		call, err := conn.Mirrors().CheckMirror(ctx, &runnelv1.CheckMirrorRequest{Spec: spec})
+		call, err := conn.MirrorChecks().CheckMirror(ctx, &runnelv1.CheckMirrorRequest{Spec: spec})
 		if err != nil {
 			return err
 		}

@@ -36,7 +36,7 @@ With --stream, try only those streams again, even if they have been dropped.`,
 			return err
 		}
 		if len(names) > 0 {
-			_, err = c.api.ResumeMirrorStreams(ctx, &runnelv1.ResumeMirrorStreamsRequest{Name: c.name, Streams: names})
+			_, err = c.streams.ResumeMirrorStreams(ctx, &runnelv1.ResumeMirrorStreamsRequest{Name: c.name, Streams: names})
 			return c.Done(err, "resumed %s of mirror %s", cli.Plural(len(names), "stream"), c.name)
 		}
 		_, err = c.api.ResumeMirror(ctx, &runnelv1.ResumeMirrorRequest{Name: c.name})

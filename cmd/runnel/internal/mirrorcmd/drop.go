@@ -35,7 +35,7 @@ dropped stream again.`,
 		if err != nil {
 			return err
 		}
-		resp, err := c.api.DropMirrorStreams(ctx, &runnelv1.DropMirrorStreamsRequest{Name: c.name, Streams: names, DeleteCopies: true})
+		resp, err := c.streams.DropMirrorStreams(ctx, &runnelv1.DropMirrorStreamsRequest{Name: c.name, Streams: names, DeleteCopies: true})
 		c.warn(resp.GetWarnings())
 		return c.Done(err, `dropped %s; "runnel mirror resume %s --stream %s" starts a new copy`, cli.Plural(len(names), "stream"), c.name, strings.Join(names, ","))
 	})

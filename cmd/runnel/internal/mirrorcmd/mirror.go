@@ -47,15 +47,16 @@ var resource = remote.Resource{ListHint: `Run "runnel mirror list" to list the m
 // command is the state of one subcommand.
 type command struct {
 	*remote.Remote
-	api  runnelv1.MirrorServiceClient
-	name string // of the mirror
+	api     runnelv1.MirrorServiceClient
+	streams runnelv1.MirrorStreamServiceClient
+	name    string // of the mirror
 }
 
 // bind is for the commands whose only argument is the name of a mirror.
 func (c *command) bind(cmd *cobra.Command, run func(context.Context) error) *cobra.Command {
 	cmd.Args = cli.UTF8(cli.OneArg("specify one mirror"))
 	return c.Bind(cmd, func(ctx context.Context, conn *client.Client, args []string) error {
-		c.api, c.name = conn.Mirrors(), args[0]
+		c.api, c.streams, c.name = conn.Mirrors(), conn.MirrorStreams(), args[0]
 		return run(ctx)
 	})
 }

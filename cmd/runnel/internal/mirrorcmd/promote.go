@@ -83,7 +83,7 @@ func (c *command) promote(ctx context.Context, req *runnelv1.PromoteMirrorReques
 		_, err = c.api.PromoteMirror(ctx, req)
 	} else {
 		begun, pending = "the streams of mirror %s are being promoted", streamsBeingPromoted(names)
-		_, err = c.api.PromoteMirrorStreams(ctx, &runnelv1.PromoteMirrorStreamsRequest{Name: c.name, Streams: names, Force: req.Force, QuietMs: req.QuietMs})
+		_, err = c.streams.PromoteMirrorStreams(ctx, &runnelv1.PromoteMirrorStreamsRequest{Name: c.name, Streams: names, Force: req.Force, QuietMs: req.QuietMs})
 	}
 	if err != nil || !c.Wait {
 		return c.Done(err, begun, c.name)
@@ -132,7 +132,7 @@ func (c *command) abort(ctx context.Context, names []string) (err error) {
 	if len(names) == 0 {
 		_, err = c.api.AbortMirrorPromotion(ctx, &runnelv1.AbortMirrorPromotionRequest{Name: c.name})
 	} else {
-		_, err = c.api.AbortMirrorStreamsPromotion(ctx, &runnelv1.AbortMirrorStreamsPromotionRequest{Name: c.name, Streams: names})
+		_, err = c.streams.AbortMirrorStreamsPromotion(ctx, &runnelv1.AbortMirrorStreamsPromotionRequest{Name: c.name, Streams: names})
 	}
 	if err != nil || !c.Wait {
 		return c.Done(err, "the promotion of mirror %s is being aborted", c.name)

@@ -21,7 +21,7 @@ its mirror. It ends when either stream is deleted or becomes a copy of the other
 		Example: "  runnel mirror watches", Args: cobra.NoArgs,
 	}
 	return c.Bind(cmd, func(ctx context.Context, conn *client.Client, _ []string) error {
-		resp, err := conn.Mirrors().ListMirrorWatches(ctx, &runnelv1.ListMirrorWatchesRequest{})
+		resp, err := conn.MirrorStreams().ListMirrorWatches(ctx, &runnelv1.ListMirrorWatchesRequest{})
 		if err != nil {
 			return err
 		}
@@ -48,7 +48,7 @@ func newUnwatch(c *command) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		resp, err := c.api.DeleteMirrorWatches(ctx, &runnelv1.DeleteMirrorWatchesRequest{Name: c.name, Streams: names})
+		resp, err := c.streams.DeleteMirrorWatches(ctx, &runnelv1.DeleteMirrorWatchesRequest{Name: c.name, Streams: names})
 		if err != nil {
 			return err
 		}

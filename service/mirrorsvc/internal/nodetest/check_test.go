@@ -98,7 +98,7 @@ func receiveAll[T any](w *world, call interface{ Recv() (T, error) }, err error)
 
 func (s *site) checkMirror(spec *runnelv1.MirrorSpec) findings {
 	s.t.Helper()
-	call, err := s.client.Mirrors().CheckMirror(s.ctx, &runnelv1.CheckMirrorRequest{Spec: spec})
+	call, err := s.client.MirrorChecks().CheckMirror(s.ctx, &runnelv1.CheckMirrorRequest{Spec: spec})
 	return receiveAll(s.world, call, err)
 }
 

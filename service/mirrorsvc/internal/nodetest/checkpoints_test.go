@@ -109,8 +109,8 @@ func TestOnlyThePromotedStreamsCheckpointsMustResolve(t *testing.T) {
 		}
 		aws.spec.Streams, aws.spec.LeaseTables = []string{"s", "other", "third"}, []string{"app"}
 		w.check(b.tryMirror("m", aws.spec))
-		w.check(errOf(b.client.Mirrors().DropMirrorStreams(w.ctx, &runnelv1.DropMirrorStreamsRequest{Name: "m", Streams: []string{"third"}, DeleteCopies: true})))
-		w.check(errOf(b.client.Mirrors().PromoteMirrorStreams(w.ctx, &runnelv1.PromoteMirrorStreamsRequest{Name: "m", Streams: []string{"s"}})))
+		w.check(errOf(b.client.MirrorStreams().DropMirrorStreams(w.ctx, &runnelv1.DropMirrorStreamsRequest{Name: "m", Streams: []string{"third"}, DeleteCopies: true})))
+		w.check(errOf(b.client.MirrorStreams().PromoteMirrorStreams(w.ctx, &runnelv1.PromoteMirrorStreamsRequest{Name: "m", Streams: []string{"s"}})))
 		b.awaitStatus("m", "the stream is promoted", func(m *runnelv1.Mirror) bool { return m.GetStreams()[1].GetState() == statePromoted })
 		if got := b.verifiedConsumers(false); got != "" {
 			t.Errorf("verify reports %s", got)

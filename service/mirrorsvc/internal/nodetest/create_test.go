@@ -103,10 +103,14 @@ func TestEveryMethodIsForOperators(t *testing.T) {
 		conn, err := grpc.NewClient("passthrough:///"+a.grpcAddr(), grpc.WithContextDialer(w.user.Dial), grpc.WithTransportCredentials(insecure.NewCredentials()))
 		w.check(err)
 		defer conn.Close()
-		methods := runnelv1.File_runnel_v1_mirror_proto.Services().Get(0).Methods()
-		for i := range methods.Len() {
-			err := conn.Invoke(w.ctx, "/runnel.v1.MirrorService/"+string(methods.Get(i).Name()), &runnelv1.ListMirrorsRequest{}, &runnelv1.PauseMirrorResponse{})
-			w.wantError(wire.FromStatus(err), stream.CodeAccessDenied, "client certificate")
+		services := runnelv1.File_runnel_v1_mirror_proto.Services()
+		for i := range services.Len() {
+			service := services.Get(i)
+			for j := range service.Methods().Len() {
+				method := "/" + string(service.FullName()) + "/" + string(service.Methods().Get(j).Name())
+				err := conn.Invoke(w.ctx, method, &runnelv1.ListMirrorsRequest{}, &runnelv1.PauseMirrorResponse{})
+				w.wantError(wire.FromStatus(err), stream.CodeAccessDenied, "client certificate")
+			}
 		}
 	})
 }

@@ -212,7 +212,7 @@ func TestPromotionWithoutRoomForItsNumbersDoesNotBegin(t *testing.T) {
 		for _, force := range []bool{false, true} {
 			w.wantError(b.beginPromotion("m", force), stream.CodeInvalidArgument, "129 digits")
 		}
-		w.check(errOf(b.client.Mirrors().DropMirrorStreams(w.ctx, &runnelv1.DropMirrorStreamsRequest{Name: "m", Streams: []string{"s"}, DeleteCopies: true})))
+		w.check(errOf(b.client.MirrorStreams().DropMirrorStreams(w.ctx, &runnelv1.DropMirrorStreamsRequest{Name: "m", Streams: []string{"s"}, DeleteCopies: true})))
 	})
 }
 

@@ -20,19 +20,19 @@ import (
 const stateDropped = runnelv1.MirrorState_MIRROR_STATE_DROPPED
 
 func (s *site) beginPromotionOf(name string, force bool, streams ...string) error {
-	return errOf(s.client.Mirrors().PromoteMirrorStreams(s.ctx, &runnelv1.PromoteMirrorStreamsRequest{Name: name, Streams: streams, Force: force}))
+	return errOf(s.client.MirrorStreams().PromoteMirrorStreams(s.ctx, &runnelv1.PromoteMirrorStreamsRequest{Name: name, Streams: streams, Force: force}))
 }
 
 func (s *site) abortPromotionOf(name string, streams ...string) error {
-	return errOf(s.client.Mirrors().AbortMirrorStreamsPromotion(s.ctx, &runnelv1.AbortMirrorStreamsPromotionRequest{Name: name, Streams: streams}))
+	return errOf(s.client.MirrorStreams().AbortMirrorStreamsPromotion(s.ctx, &runnelv1.AbortMirrorStreamsPromotionRequest{Name: name, Streams: streams}))
 }
 
 func (s *site) drop(name string, deleteCopies bool, streams ...string) error {
-	return errOf(s.client.Mirrors().DropMirrorStreams(s.ctx, &runnelv1.DropMirrorStreamsRequest{Name: name, Streams: streams, DeleteCopies: deleteCopies}))
+	return errOf(s.client.MirrorStreams().DropMirrorStreams(s.ctx, &runnelv1.DropMirrorStreamsRequest{Name: name, Streams: streams, DeleteCopies: deleteCopies}))
 }
 
 func (s *site) resumeStreams(name string, streams ...string) error {
-	return errOf(s.client.Mirrors().ResumeMirrorStreams(s.ctx, &runnelv1.ResumeMirrorStreamsRequest{Name: name, Streams: streams}))
+	return errOf(s.client.MirrorStreams().ResumeMirrorStreams(s.ctx, &runnelv1.ResumeMirrorStreamsRequest{Name: name, Streams: streams}))
 }
 
 func (s *site) tryDeleteMirror(name string) error {

@@ -434,7 +434,7 @@ func TestSQLInputAndOutputArePromotedTogether(t *testing.T) {
 		b.mirror("m", a, "*")
 		b.awaitApplication("pass", "standby")
 		promote := func(streams ...string) {
-			w.check(errOf(b.client.Mirrors().PromoteMirrorStreams(w.ctx, &runnelv1.PromoteMirrorStreamsRequest{Name: "m", Streams: streams})))
+			w.check(errOf(b.client.MirrorStreams().PromoteMirrorStreams(w.ctx, &runnelv1.PromoteMirrorStreamsRequest{Name: "m", Streams: streams})))
 		}
 		for alone, obstacle := range map[string]string{"orders": "pass writes to stream passed", "passed": "pass would stay at the source"} {
 			promote(alone)

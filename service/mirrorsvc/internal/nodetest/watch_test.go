@@ -17,13 +17,13 @@ import (
 
 func (s *site) watches() []*runnelv1.MirrorWatch {
 	s.t.Helper()
-	resp, err := s.client.Mirrors().ListMirrorWatches(s.ctx, &runnelv1.ListMirrorWatchesRequest{})
+	resp, err := s.client.MirrorStreams().ListMirrorWatches(s.ctx, &runnelv1.ListMirrorWatchesRequest{})
 	s.check(err)
 	return resp.GetWatches()
 }
 
 func (s *site) unwatch(name string, streams ...string) error {
-	return errOf(s.client.Mirrors().DeleteMirrorWatches(s.ctx, &runnelv1.DeleteMirrorWatchesRequest{Name: name, Streams: streams}))
+	return errOf(s.client.MirrorStreams().DeleteMirrorWatches(s.ctx, &runnelv1.DeleteMirrorWatchesRequest{Name: name, Streams: streams}))
 }
 
 // awaitBothWritable waits until exactly these streams have the alarm.

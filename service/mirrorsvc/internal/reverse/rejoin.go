@@ -9,6 +9,8 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
+func (r *reversal) rejoiner() mirror.Rejoiner { return r.Broker.Mirrors().(mirror.Rejoiner) }
+
 // divergence returns why the new primary's stream does not continue the local one, or "" if it does: if it has
 // each local shard, and began its own records after exactly the local ones. It reads no records, because a
 // mirror copies them in order.
@@ -29,7 +31,7 @@ func (r *reversal) divergence(ctx context.Context, ours []mirror.Progress) (stri
 			return "it lacks records that the new primary has copied from it", nil
 		}
 	}
-	switch err := r.Broker.Mirrors().CheckRejoin(ctx); {
+	switch err := r.rejoiner().CheckRejoin(ctx); {
 	case err == nil:
 		return "", nil
 	case stream.CodeOf(err).Retryable():
@@ -63,5 +65,5 @@ func Rejoin(ctx context.Context, cfg Config, local, remote, mirrorID string) (jo
 	if err := r.Standby.Adopt(ctx, local, r.snapshot); err != nil {
 		return false, err
 	}
-	return true, r.Broker.Mirrors().Rejoin(ctx, mirror.Rejoin{Stream: r.local.ID, Epoch: r.local.Role.Epoch, Mirror: mirrorID, Source: r.remote.Identity})
+	return true, r.rejoiner().Rejoin(ctx, mirror.Rejoin{Stream: r.local.ID, Epoch: r.local.Role.Epoch, Mirror: mirrorID, Source: r.remote.Identity})
 }

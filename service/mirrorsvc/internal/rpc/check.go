@@ -13,7 +13,7 @@ import (
 )
 
 // CheckMirror fails only for a request that is wrong in itself. What is wrong with the source is a finding.
-func (s *Server) CheckMirror(req *runnelv1.CheckMirrorRequest, out runnelv1.MirrorService_CheckMirrorServer) error {
+func (s *Server) CheckMirror(req *runnelv1.CheckMirrorRequest, out runnelv1.MirrorCheckService_CheckMirrorServer) error {
 	return s.untilStopping(out.Context(), func(ctx context.Context) error {
 		d, err := s.draft(ctx, "check", req.GetSpec())
 		if err != nil {

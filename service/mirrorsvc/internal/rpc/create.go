@@ -86,7 +86,7 @@ func (s *Server) draft(ctx context.Context, name string, spec *runnelv1.MirrorSp
 		return nil, err
 	}
 	if len(d.Spec.LeaseTables) > 0 && !definition.IsHTTP(cmp.Or(d.Spec.LeaseEndpoint, d.Spec.From)) {
-		return nil, stream.Errorf(stream.CodeValidation, "a lease table needs a lease endpoint, because the source is not an http or https URL")
+		return nil, stream.Errorf(stream.CodeValidation, "a lease table needs a lease endpoint, because the source is not an http or https URL; give the URL of its AWS API with --lease-endpoint")
 	}
 	if !s.adopt(ctx, d.Mirror) && s.Env.Strict && len(d.Spec.LeaseTables) > 0 {
 		return nil, stream.Errorf(stream.CodeAccessDenied, "a lease table is written with its creator's rights; sign the call with an access key of account %s", d.Spec.Account)

@@ -1,4 +1,4 @@
-// Package rpc serves runnel.v1.MirrorService. Its commands check and store what the operator wants, and
+// Package rpc serves the services of mirror.proto. Its commands check and store what the operator wants, and
 // leave the work to the planner.
 package rpc
 
@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
 
 	"github.com/runnel-io/runnel/api/grpcapi"
 	"github.com/runnel-io/runnel/internal/host/supervise"
@@ -19,9 +20,11 @@ import (
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/status"
 )
 
-// Server implements runnelv1.MirrorServiceServer. All fields are required.
+// Server implements those services. All fields are required.
 type Server struct {
 	runnelv1.UnimplementedMirrorServiceServer
+	runnelv1.UnimplementedMirrorCheckServiceServer
+	runnelv1.UnimplementedMirrorStreamServiceServer
 
 	Env      *service.Env
 	Store    *definition.Store
@@ -33,17 +36,24 @@ type Server struct {
 
 // Register serves every method to operators only.
 func (s *Server) Register(r *service.Registry) {
-	desc, rules := &runnelv1.MirrorService_ServiceDesc, grpcapi.Rules{}
+	rules := s.rules(&runnelv1.MirrorService_ServiceDesc)
+	for _, polled := range []string{runnelv1.MirrorService_GetMirror_FullMethodName, runnelv1.MirrorService_ListMirrors_FullMethodName} {
+		rules[polled] = rules[polled].Unaudited()
+	}
+	runnelv1.RegisterMirrorServiceServer(r.GRPC(rules), s)
+	runnelv1.RegisterMirrorCheckServiceServer(r.GRPC(s.rules(&runnelv1.MirrorCheckService_ServiceDesc)), s)
+	runnelv1.RegisterMirrorStreamServiceServer(r.GRPC(s.rules(&runnelv1.MirrorStreamService_ServiceDesc)), s)
+}
+
+func (s *Server) rules(desc *grpc.ServiceDesc) grpcapi.Rules {
+	rules := grpcapi.Rules{}
 	for _, m := range desc.Methods {
 		rules["/"+desc.ServiceName+"/"+m.MethodName] = grpcapi.ForOperators("runnel:" + m.MethodName)
 	}
 	for _, m := range desc.Streams {
 		rules["/"+desc.ServiceName+"/"+m.StreamName] = grpcapi.ForOperatorsStream(s.Env.Home, "runnel:"+m.StreamName)
 	}
-	for _, polled := range []string{runnelv1.MirrorService_GetMirror_FullMethodName, runnelv1.MirrorService_ListMirrors_FullMethodName} {
-		rules[polled] = rules[polled].Unaudited()
-	}
-	runnelv1.RegisterMirrorServiceServer(r.GRPC(rules), s)
+	return rules
 }
 
 func (s *Server) GetMirror(ctx context.Context, req *runnelv1.GetMirrorRequest) (*runnelv1.GetMirrorResponse, error) {

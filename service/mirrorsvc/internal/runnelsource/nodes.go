@@ -248,7 +248,7 @@ func (ns *nodes) newNode(r route) (n *node, err error) {
 		// Servers reject pings that are less than 10 s apart.
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 11 * time.Second, Timeout: 5 * time.Second}),
 	)
-	n.rpc = mirrorv1.NewSourceServiceClient(n.conn)
+	n.rpc = rpc{mirrorv1.NewSourceServiceClient(n.conn), mirrorv1.NewPromotionServiceClient(n.conn)}
 	return n, err
 }
 

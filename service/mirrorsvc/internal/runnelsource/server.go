@@ -41,6 +41,7 @@ type ServerConfig struct {
 
 type server struct {
 	mirrorv1.UnimplementedSourceServiceServer
+	mirrorv1.UnimplementedPromotionServiceServer
 
 	cfg     ServerConfig
 	env     *service.Env
@@ -67,6 +68,9 @@ func newServer(env *service.Env, cfg ServerConfig) *server {
 func Register(r *service.Registry, env *service.Env, cfg ServerConfig) {
 	s := newServer(env, cfg)
 	mirrorv1.RegisterSourceServiceServer(r.GRPC(s.rules()), s)
+	mirrorv1.RegisterPromotionServiceServer(r.GRPC(grpcapi.Rules{
+		mirrorv1.PromotionService_ReportPromotion_FullMethodName: grpcapi.Allow(s.byStream, "runnel:MirrorStream").Unaudited().Bounded(1 << 10),
+	}), s)
 	env.Broker.Cluster().Health().Add(s.conditions)
 	r.HTTP(awsapi.Operation{Name: "GetMirrorPorts", Route: "GET " + portsPath, Public: true, Serve: s.servePorts})
 }
@@ -74,28 +78,28 @@ func Register(r *service.Registry, env *service.Env, cfg ServerConfig) {
 // ClusterID returns the identity of the broker's cluster. A restore from a backup changes it.
 func ClusterID(b *broker.Broker) string { return fmt.Sprintf("%x", b.Cluster().Metadata().Cluster()) }
 
+func (s *server) byStream(_ context.Context, req interface{ GetStream() string }) (string, error) {
+	if req.GetStream() == "" {
+		return "", nil // accepted only after the first message of a call
+	}
+	return s.env.Home.ARN(req.GetStream()), stream.CheckFullName(req.GetStream())
+}
+
 func (s *server) rules() grpcapi.Rules {
 	type regional interface{ GetRegion() string }
-	byStream := func(_ context.Context, req interface{ GetStream() string }) (string, error) {
-		if req.GetStream() == "" {
-			return "", nil // accepted only after the first message of a call
-		}
-		return s.env.Home.ARN(req.GetStream()), stream.CheckFullName(req.GetStream())
-	}
 	list := grpcapi.Allow(func(context.Context, regional) (string, error) { return "*", nil }, "kinesis:ListStreams").
 		WithCaller(func(c *auth.Caller, req any) { c.Region = cmp.Or(req.(regional).GetRegion(), c.Region) })
-	describe := grpcapi.Allow(byStream, "kinesis:DescribeStream", "kinesis:ListTagsForStream", "kinesis:GetResourcePolicy", "kinesis:ListStreamConsumers")
+	describe := grpcapi.Allow(s.byStream, "kinesis:DescribeStream", "kinesis:ListTagsForStream", "kinesis:GetResourcePolicy", "kinesis:ListStreamConsumers")
 	// These reads are free of quotas, so the right to read is not enough.
-	read := grpcapi.AllowStream(byStream, "kinesis:GetRecords", "runnel:MirrorStream")
+	read := grpcapi.AllowStream(s.byStream, "kinesis:GetRecords", "runnel:MirrorStream")
 	return grpcapi.Rules{
-		mirrorv1.SourceService_Identify_FullMethodName:        list.Unaudited(),
-		mirrorv1.SourceService_ListStreams_FullMethodName:     list.Unaudited().Bounded(16 << 10),
-		mirrorv1.SourceService_Describe_FullMethodName:        describe.Unaudited().Bounded(64 << 10),
-		mirrorv1.SourceService_GetProgress_FullMethodName:     grpcapi.Allow(byStream, "runnel:MirrorStream").Unaudited().Bounded(64 << 10),
-		mirrorv1.SourceService_Read_FullMethodName:            read.Unaudited(),
-		mirrorv1.SourceService_Watch_FullMethodName:           read.Unaudited(),
-		mirrorv1.SourceService_SetWrites_FullMethodName:       grpcapi.Allow(byStream, "runnel:SetStreamWrites"),
-		mirrorv1.SourceService_ReportPromotion_FullMethodName: grpcapi.Allow(byStream, "runnel:MirrorStream").Unaudited().Bounded(1 << 10),
+		mirrorv1.SourceService_Identify_FullMethodName:    list.Unaudited(),
+		mirrorv1.SourceService_ListStreams_FullMethodName: list.Unaudited().Bounded(16 << 10),
+		mirrorv1.SourceService_Describe_FullMethodName:    describe.Unaudited().Bounded(64 << 10),
+		mirrorv1.SourceService_GetProgress_FullMethodName: grpcapi.Allow(s.byStream, "runnel:MirrorStream").Unaudited().Bounded(64 << 10),
+		mirrorv1.SourceService_Read_FullMethodName:        read.Unaudited(),
+		mirrorv1.SourceService_Watch_FullMethodName:       read.Unaudited(),
+		mirrorv1.SourceService_SetWrites_FullMethodName:   grpcapi.Allow(s.byStream, "runnel:SetStreamWrites"),
 		// Definitions can hold secrets, and can belong to other users than the stream.
 		mirrorv1.SourceService_GetStandby_FullMethodName: grpcapi.ForOperators("runnel:GetStandby").Unaudited().Bounded(64 << 10),
 		mirrorv1.SourceService_SetStandby_FullMethodName: grpcapi.ForOperators("runnel:SetStandby"),

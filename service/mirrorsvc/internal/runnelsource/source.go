@@ -81,7 +81,11 @@ func (s *Source) Close() error {
 	return nil
 }
 
-type rpc = mirrorv1.SourceServiceClient
+// rpc has the clients of one node of the source.
+type rpc struct {
+	mirrorv1.SourceServiceClient
+	mirrorv1.PromotionServiceClient
+}
 
 // invoke makes a unary call. If the node fails, it tries once more with another.
 func invoke[Req, Resp any](ctx context.Context, s *Source, timeout time.Duration,
@@ -94,7 +98,7 @@ func invoke[Req, Resp any](ctx context.Context, s *Source, timeout time.Duration
 			return resp, cmp.Or(err, pickErr)
 		}
 		attempt, cancel := context.WithTimeout(ctx, timeout)
-		resp, err = method(n, attempt, req)
+		resp, err = method(n.rpc, attempt, req)
 		cancel()
 		if err == nil {
 			break
