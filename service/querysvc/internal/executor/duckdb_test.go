@@ -124,7 +124,7 @@ func TestStreamAsTable(t *testing.T) {
 	f.Create("Web-logs", 3)
 	over := func(from, to time.Time, sql string) Request {
 		req := f.request(sql)
-		req.Stream = &Range{"Web-logs", from, to}
+		req.Stream = &Range{Name: "Web-logs", From: from, To: to}
 		return req
 	}
 	all := func(sql string) Request { return over(time.Time{}, time.Time{}, sql) }
