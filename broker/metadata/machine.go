@@ -218,7 +218,11 @@ func (m *Machine) restoreTombstones(r storage.Reader) error {
 // replaceView checks what was restored and publishes all of it.
 func (m *Machine) replaceView() error {
 	m.view.byName.Range(func(_, v any) bool {
-		m.gone = append(m.gone, v.(*Stream))
+		// A stream that continues is replaced in one step, or a concurrent put would find it deleted.
+		s := v.(*Stream)
+		if now, ok := m.streams[s.ID]; !ok || now.Name != s.Name || now.isSetAside() {
+			m.gone = append(m.gone, s)
+		}
 		return true
 	})
 	m.view.name(m.names)
