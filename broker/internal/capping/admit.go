@@ -27,8 +27,12 @@ type Admission struct {
 	bytes   int64
 }
 
-// firstMeasurementTimeout bounds the wait of a put under a cap that this node has not measured yet.
-const firstMeasurementTimeout = 5 * time.Second
+const (
+	// firstMeasurementTimeout bounds the wait of a put under a cap that this node has not measured yet.
+	firstMeasurementTimeout = 5 * time.Second
+	// estimateTimeout bounds the wait of a put for a measurement that may show room. The put is then throttled.
+	estimateTimeout = 250 * time.Millisecond
+)
 
 var errUnmeasured = stream.Errorf(stream.CodeUnavailable, "the stream's size is being measured for its storage cap; nothing was stored")
 
@@ -55,35 +59,50 @@ func (svc *Service) Admit(ctx context.Context, s *metadata.Stream, bytes int64) 
 			return a, svc.groups.Account().NoStream(s.Name)
 		}
 		if timeout == nil {
-			timeout = time.After(firstMeasurementTimeout)
+			wait := firstMeasurementTimeout
+			if caps.IsStorageError(err) {
+				wait = estimateTimeout
+			}
+			timeout = time.After(wait)
 		}
 		svc.measureSoon()
 		select {
 		case <-measured:
 		case <-timeout:
-			return a, errUnmeasured
+			return a, err
 		case <-ctx.Done():
-			return a, errUnmeasured
+			return a, err
 		case <-svc.cluster.Context().Done():
 			return a, cluster.ErrStopping
 		}
 	}
 }
 
-// charge charges all limits or none. If one has not been measured, it returns a channel to wait on.
+// charge charges all limits or none. If the next measurement could admit the put, charge returns a
+// channel to wait on, and the error to return if that measurement does not come.
+//
+// The estimate of finished puts is too high: it ignores compression, and a measurement that overlapped
+// a put may include that put already. So that estimate alone makes a put wait, and does not throttle it.
 func (svc *Service) charge(limits []limit, bytes int64) (_ Admission, measured <-chan struct{}, _ error) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	a := Admission{svc: svc, bytes: bytes}
+	var estimatedFull error
 	for _, l := range limits {
 		t := svc.tallies[l.subject]
 		if t == nil {
-			return Admission{}, svc.measured, nil
+			return Admission{}, svc.measured, errUnmeasured
 		}
-		if t.admitted >= l.room(t.size) {
+		switch room := l.room(t.size); {
+		case t.admitted-t.finished >= room:
 			return Admission{}, nil, caps.StorageError(l.problem())
+		case t.admitted >= room:
+			estimatedFull = caps.StorageError(l.problem())
 		}
 		a.tallies = append(a.tallies, t)
+	}
+	if estimatedFull != nil {
+		return Admission{}, svc.measured, estimatedFull
 	}
 	for i, t := range a.tallies {
 		t.admitted += bytes

@@ -68,6 +68,43 @@ func TestPutsInFlightCountAcrossMeasurements(t *testing.T) {
 	}
 }
 
+// A measurement that overlaps a put may include it, while the estimate counts it too.
+func TestPutCountedTwiceDoesNotThrottleTheNext(t *testing.T) {
+	const size = 600 << 10
+	withCap(t, caps.Cap{Bytes: 1 << 20}, func(t *testing.T, n *testnode.Node, svc *Service, s *metadata.Stream) {
+		admit := func() (a Admission, waited time.Duration, err error) {
+			began := time.Now()
+			a, err = svc.Admit(t.Context(), s, size)
+			return a, time.Since(began), err
+		}
+		storeDuringMeasurement := func(a Admission) {
+			n.Append(s.OpenShards()[0], strings.Repeat("x", size))
+			svc.measure(t.Context(), round{})
+			a.Done()
+		}
+		first, _, err := admit()
+		if err != nil {
+			t.Fatal(err)
+		}
+		storeDuringMeasurement(first)
+
+		if _, waited, err := admit(); !caps.IsStorageError(err) || waited != estimateTimeout {
+			t.Errorf("with no measurement, a put gets %v after %v; want throttling after %v", err, waited, estimateTimeout)
+		}
+
+		time.AfterFunc(measurePause, func() { svc.measure(t.Context(), round{}) })
+		second, _, err := admit()
+		if err != nil {
+			t.Fatalf("a put is throttled although the cap has room: %v", err)
+		}
+		storeDuringMeasurement(second)
+
+		if _, waited, err := admit(); !caps.IsStorageError(err) || waited != 0 {
+			t.Errorf("at the cap, a put gets %v after %v; want throttling at once", err, waited)
+		}
+	})
+}
+
 // overfill stores 2 MiB in 32 records, and measures them.
 func overfill(n *testnode.Node, svc *Service, s *metadata.Stream) round {
 	for range 32 {
