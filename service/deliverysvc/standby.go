@@ -3,9 +3,9 @@ package deliverysvc
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
-	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/delivery"
 	"github.com/runnel-io/runnel/delivery/definition"
 	"github.com/runnel-io/runnel/delivery/paused"
@@ -34,34 +34,15 @@ func (s *Service) statusForMetrics() []delivery.Status {
 	return slices.DeleteFunc(s.engine.Status(), func(status delivery.Status) bool { return s.runsElsewhere(status.ID) })
 }
 
-// missingRoleID is that of no role. A part that is bound to it has no rights, where an unbound one would have the node's.
-const missingRoleID = "missing"
-
 // BindRoles passes each role as the creator of the mirror.
-func (k standbys) BindRoles(ctx context.Context, c *mirrored.Copy, name string, d, old *definition.Definition) (missing []mirrored.Item, _ error) {
-	env, n := k.s.env, k.s.needsOf(name, d)
-	actor, atSource, before := k.s.actor(n), d.Roles, cmp.Or(old, &definition.Definition{}).Roles
-	d.Roles = rolebind.Bound{}
-	for _, arn := range slices.Compact(slices.Sorted(slices.Values(n.roles()))) {
-		if role, ok := before[arn]; ok && role.Role.ID != missingRoleID && env.Guard.Good(role.Caller(c.Realm)) == nil {
-			d.Roles[arn] = role
-			continue
-		}
-		role, err := env.Roles.Bind(ctx, c.Owner.Caller(c.Realm), principal.Binding{RoleARN: arn, Service: actor.Service, SourceARN: actor.SourceARN})
-		if _, wasBound := atSource[arn]; wasBound && role == nil && err == nil && env.Strict {
-			err = mirrored.Refuse("create the role in this cluster")
-		}
-		switch {
-		case mirrored.Refused(err) || principal.IsKeyError(err):
-			d.Roles[arn] = principal.Principal{Role: auth.RoleSession{ID: missingRoleID, ARN: arn, Bound: true}}
-			missing = append(missing, mirrored.Item{Kind: "role", Name: arn, Reason: n.name + " cannot deliver without it: " + err.Error()})
-		case err != nil:
-			return nil, err
-		case role != nil:
-			d.Roles[arn] = *role
-		}
-	}
-	return missing, nil
+func (k standbys) BindRoles(ctx context.Context, c *mirrored.Copy, name string, d, old *definition.Definition) (missing []mirrored.Item, err error) {
+	n := k.s.needsOf(name, d)
+	actor := k.s.actor(n)
+	d.Roles, missing, err = rolebind.BindStandby(ctx, k.s.env, c, rolebind.Standby{
+		Service: actor.Service, SourceARN: actor.SourceARN, Named: n.roles(), Effect: n.name + " cannot deliver without it",
+		BoundAtSource: slices.Collect(maps.Keys(d.Roles)), WasBound: cmp.Or(old, &definition.Definition{}).Roles,
+	})
+	return missing, err
 }
 
 func (k standbys) PlaceDeadLetters(d *definition.Definition) { k.s.placeDeadLetters(d) }

@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"slices"
 
-	"github.com/runnel-io/runnel/auth"
 	"github.com/runnel-io/runnel/internal/aws/principal"
 	"github.com/runnel-io/runnel/service/internal/mirrored"
 	"github.com/runnel-io/runnel/service/internal/rolebind"
@@ -78,36 +76,14 @@ func relocate(c *mirrored.Copy, d *app.Definition) {
 	}
 }
 
-// missingRoleID is that of no role. A part that is bound to it has no rights, where an unbound one would have the node's.
-const missingRoleID = "missing"
-
-// bindRoles passes each role as the creator of the mirror.
-func (k *Kind) bindRoles(ctx context.Context, c *mirrored.Copy, a *app.Application, atSource []string, before rolebind.Bound) (missing []mirrored.Item, _ error) {
-	for _, arn := range slices.Compact(slices.Sorted(slices.Values(a.NamedRoles()))) {
-		role, ok := before[arn]
-		if !ok || role.Role.ID == missingRoleID || k.env.Guard.Good(role.Caller(c.Realm)) != nil {
-			found, err := k.env.Roles.Bind(ctx, c.Owner.Caller(c.Realm), principal.Binding{RoleARN: arn, Service: app.ServicePrincipal, SourceARN: a.ARN()})
-			if found == nil && err == nil && k.env.Strict && slices.ContainsFunc(atSource, func(bound string) bool { return c.Relocate(bound) == arn }) {
-				err = mirrored.Refuse("create the role in this cluster")
-			}
-			switch {
-			case mirrored.Refused(err) || principal.IsKeyError(err):
-				role = principal.Principal{Role: auth.RoleSession{ID: missingRoleID, ARN: arn, Bound: true}}
-				missing = append(missing, mirrored.Item{Kind: "role", Name: arn, Reason: waitsFor(a) + ": " + err.Error()})
-			case err != nil:
-				return nil, err
-			case found == nil:
-				continue
-			default:
-				role = *found
-			}
-		}
-		if a.Roles == nil {
-			a.Roles = rolebind.Bound{}
-		}
-		a.Roles[arn] = role
+// bindRoles passes each role as the creator of the mirror. atSource has the ARNs that are bound at the source.
+func (k *Kind) bindRoles(ctx context.Context, c *mirrored.Copy, a *app.Application, atSource []string, before rolebind.Bound) (missing []mirrored.Item, err error) {
+	s := rolebind.Standby{Service: app.ServicePrincipal, SourceARN: a.ARN(), Named: a.NamedRoles(), WasBound: before, Effect: waitsFor(a)}
+	for _, arn := range atSource {
+		s.BoundAtSource = append(s.BoundAtSource, c.Relocate(arn))
 	}
-	return missing, nil
+	a.Roles, missing, err = rolebind.BindStandby(ctx, k.env, c, s)
+	return missing, err
 }
 
 func waitsFor(a *app.Application) string {
