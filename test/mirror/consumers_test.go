@@ -199,7 +199,8 @@ func (r *roundTrips) attachTrigger() output {
 // attachQueue starts a worker that turns to the other site after each error, also between a receive and its acknowledgement.
 func (r *roundTrips) attachQueue() output {
 	r.primary.run("queue create billing --stream jobs --from horizon --max-receives 0")
-	here, there := queue.New(r.primary.connect(workload.NoRetries()), "billing"), queue.New(r.standby.connect(workload.NoRetries()), "billing")
+	name := r.primary.fullName("billing")
+	here, there := queue.New(r.primary.connect(workload.NoRetries()), name), queue.New(r.standby.connect(workload.NoRetries()), name)
 	var received journal
 	inBackground(r.t, func(ctx context.Context) {
 		var held []queue.Record
@@ -223,7 +224,7 @@ func (r *roundTrips) attachQueue() output {
 
 // joinGroup starts a member, which stores its last checkpoints when it is stopped.
 func (s *securedSite) joinGroup(handled *journal) (stop func()) {
-	member, err := consumer.New(s.connect(), "orders", "shipping", consumer.WithStart(client.Horizon()))
+	member, err := consumer.New(s.connect(), s.fullName("orders"), "shipping", consumer.WithStart(client.Horizon()))
 	must(s.t, err)
 	return inBackground(s.t, func(ctx context.Context) {
 		if err := member.Run(ctx, func(_ context.Context, r consumer.Record) error { handled.add(r.Data); return nil }); err != nil {

@@ -91,7 +91,7 @@ func startRoundTrips(t *testing.T) *roundTrips {
 	for _, l := range []*ledger{r.orders, r.jobs} {
 		l.record, l.pause = orderRecord, 200*time.Millisecond
 	}
-	const more = " --key-id alias/aws/kinesis --lease-table orders=orders --lease-endpoint "
+	more := " --source-region " + east.region + " --key-id alias/aws/kinesis --lease-table orders=orders --lease-endpoint "
 	r.book = openRunbook(t, "losing-a-site.md", processes.Runnel(t),
 		"grpcs://east.example.com:7070", "grpcs://"+east.Endpoint()+more+east.awsURL(), "/mnt/east/secrets", east.secrets,
 		"grpcs://west.example.com:7070", "grpcs://"+west.Endpoint()+more+west.awsURL(), "/mnt/west/secrets", west.secrets)
@@ -165,10 +165,10 @@ func (r *roundTrips) switchSites(promoted func()) {
 }
 
 // copiedOrders returns how many records a mirror has copied into the stream "orders".
-func (s *site) copiedOrders(mirror string) (records int) {
+func (s *securedSite) copiedOrders(mirror string) (records int) {
 	for _, n := range s.Cluster {
 		// A node that has copied nothing has no such series.
-		count, _ := n.Metric("runnel_mirror_copied_records_total", `mirror="`+mirror+`"`, `stream="orders"`)
+		count, _ := n.Metric("runnel_mirror_copied_records_total", `mirror="`+mirror+`"`, `stream="`+s.fullName("orders")+`"`)
 		records += int(count)
 	}
 	return records
@@ -196,7 +196,7 @@ func (r *roundTrips) awaitProgress() {
 	})
 }
 
-// awaitOutputs reports the outputs that do not come to pass a check, and goes on without them.
+// awaitOutputs reports the outputs that fail a check until the timeout, and leaves them out of later checks.
 func (r *roundTrips) awaitOutputs(problem string, check func(output) error) {
 	deadline := time.Now().Add(timeout)
 	for name, o := range r.outputs {

@@ -18,7 +18,8 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/processes"
 )
 
-// securedSite is three nodes with TLS on every port, strict authentication, and a CA and a key ring of their own.
+// securedSite is three nodes with TLS on every port, strict authentication, a memory limit, and a CA and a key ring
+// of their own. Its clients use a region other than the cluster's.
 type securedSite struct {
 	*site
 	name, certs string
@@ -40,6 +41,7 @@ func startSecuredSites(t *testing.T, flags ...string) (east, west *securedSite) 
 
 func newSecuredSite(t *testing.T, name string, flags []string) *securedSite {
 	s := &securedSite{site: newSite(t, 3, flags...), name: name, certs: t.TempDir(), tls: &tls.Config{RootCAs: x509.NewCertPool()}}
+	s.region = "eu-west-1"
 	runnel := s.Cluster[0].Program
 	runnel.MustRun(t, "cert", "cluster", "127.0.0.1", "--cert-dir", s.certs)
 	runnel.MustRun(t, "cert", "client", "ann", "--cert-dir", s.certs)
@@ -49,7 +51,7 @@ func newSecuredSite(t *testing.T, name string, flags []string) *securedSite {
 		--grpc-tls-cert @server-127.0.0.1.crt --grpc-tls-key @server-127.0.0.1.key
 		--http-tls-cert @server-127.0.0.1.crt --http-tls-key @server-127.0.0.1.key`, "@", s.certs+"/")
 	for _, n := range s.Cluster {
-		n.Program, n.Args = n.With("RUNNEL_TLS_CA="+s.file("ca.crt")), append(n.Args, strings.Fields(secure)...)
+		n.Program, n.Args = n.With("RUNNEL_TLS_CA="+s.file("ca.crt"), "GOMEMLIMIT=256MiB"), append(n.Args, strings.Fields(secure)...)
 	}
 	ca, err := os.ReadFile(s.file("ca.crt"))
 	must(t, err)
@@ -71,8 +73,11 @@ func (s *securedSite) signIn() {
 func (s *site) writeConfig(dir, name, ca string) {
 	file := filepath.Join(dir, name)
 	must(s.t, os.WriteFile(file+".json", fmt.Appendf(nil, `{"id": %q, "secret": %q}`, s.key.ID, s.key.Secret), 0o600))
-	must(s.t, os.WriteFile(file+".conf", fmt.Appendf(nil, "endpoint = %s\ntls-ca = %s\nkey = %s.json\n", s.Endpoint(), ca, name), 0o600))
+	must(s.t, os.WriteFile(file+".conf", fmt.Appendf(nil, "endpoint = %s\ntls-ca = %s\nkey = %s.json\nregion = %s\n", s.Endpoint(), ca, name, s.region), 0o600))
 }
+
+// fullName returns the name by which the Go client finds a stream or a queue of the site's region.
+func (s *securedSite) fullName(name string) string { return "000000000000/" + s.region + "/" + name }
 
 func (s *securedSite) connect(opts ...client.Option) *client.Client {
 	c, err := client.New(s.Endpoint(), append(opts, client.WithTLS(s.tls), client.WithKey(s.key.ID, s.key.Secret, ""))...)
@@ -81,12 +86,12 @@ func (s *securedSite) connect(opts ...client.Option) *client.Client {
 	return c
 }
 
-// awsURL is that of the node that the tests keep running.
+// awsURL returns the AWS endpoint of the node that the tests keep running.
 func (s *securedSite) awsURL() string { return "https://" + s.Cluster[0].HTTP }
 
 // java returns a Java that has the site's key and trusts its CA.
 func (s *securedSite) java() processes.Program {
 	store := filepath.Join(s.t.TempDir(), "trusted")
 	thirdParty("keytool").MustRun(s.t, "-importcert", "-noprompt", "-file", s.file("ca.crt"), "-keystore", store, "-storepass", "public")
-	return thirdParty("java").With(s.key.env()...).With("JAVA_TOOL_OPTIONS=-Djavax.net.ssl.trustStorePassword=public -Djavax.net.ssl.trustStore=" + store)
+	return thirdParty("java").With(s.key.env()...).With("AWS_REGION="+s.region, "JAVA_TOOL_OPTIONS=-Djavax.net.ssl.trustStorePassword=public -Djavax.net.ssl.trustStore="+store)
 }

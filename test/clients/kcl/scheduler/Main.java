@@ -67,6 +67,7 @@ public final class Main {
   }
 
   private static <B extends AwsClientBuilder<B, C>, C> B at(URI endpoint, B builder) {
-    return builder.endpointOverride(endpoint).region(Region.US_EAST_1).credentialsProvider(EnvironmentVariableCredentialsProvider.create());
+    Region region = Region.of(System.getenv().getOrDefault("AWS_REGION", "us-east-1"));
+    return builder.endpointOverride(endpoint).region(region).credentialsProvider(EnvironmentVariableCredentialsProvider.create());
   }
 }
