@@ -8,7 +8,7 @@ import (
 // RejoinCopy begins an OpRole that makes a stopped stream the copy of the stream that has taken its place.
 type RejoinCopy struct {
 	Stream stream.StreamID
-	// Epoch is that of the role in which the caller has compared the two streams. No record was put since.
+	// Epoch is the role's epoch when the caller compared the two streams. No record has been put since then.
 	Epoch          uint32
 	Mirror, Source string // as in mirror.Role
 }

@@ -134,7 +134,7 @@ func (svc *Service) handleNumber(ctx context.Context, c numberCall) (stream.Posi
 		if !beyondCopy(r, &st, c.Number) {
 			return seek(c.Number, c.After)
 		}
-		// The number may be that of a record which is still to be copied, or of none. The source had issued it
+		// The number may belong to a record that is still to be copied, or to no record. The source had issued it
 		// when it was first asked for, so no record up to it is missing once the copy is complete until then.
 		nowMs := g.Coalescer.NowMs()
 		behindMs := svc.asked.firstMs(c, nowMs) - completeMs

@@ -16,7 +16,7 @@ import (
 const neighborTimeout = 2 * time.Second
 
 // copiedBounds returns sequence numbers around a gap in a run of copied records, as the Kinesis API
-// shows them. Where it cannot read a neighbor of the gap, the bound is that of the run.
+// shows them. If a record next to the gap cannot be read, it returns the bound of the whole run on that side.
 func (n gapNamer) copiedBounds(ctx context.Context, replica *shardgroup.Group, state *shardlog.ShardState, in shardstate.Run, g gap, accepted bool) (first, last string) {
 	view, before, end := n.Views.Of(replica, state), mirror.Place{}, in.Last
 	if g.previous != 0 {

@@ -9,7 +9,7 @@ import (
 )
 
 // A number prefix is a decimal number that the Kinesis API puts in front of a stream's own sequence numbers, so
-// that they exceed those of the source from which the stream was promoted. Most streams have none.
+// that they exceed the numbers of the source from which the stream was promoted. Most streams have none.
 
 const (
 	ownDigits       = 56

@@ -793,7 +793,7 @@ const (
 //
 // MirrorStreamService acts on single streams of the mirrors of MirrorService. It is for operators.
 type MirrorStreamServiceClient interface {
-	// PromoteMirrorStreams is PromoteMirror for some streams, while the mirror goes on copying the others.
+	// PromoteMirrorStreams is PromoteMirror for some streams, while the mirror continues to copy the others.
 	// Poll GetMirror until their states are PROMOTED. A mirror runs one promotion at a time, and a forced one
 	// replaces another only if it covers all its streams. It needs format version 7.
 	PromoteMirrorStreams(ctx context.Context, in *PromoteMirrorStreamsRequest, opts ...grpc.CallOption) (*PromoteMirrorStreamsResponse, error)
@@ -885,7 +885,7 @@ func (c *mirrorStreamServiceClient) DeleteMirrorWatches(ctx context.Context, in 
 //
 // MirrorStreamService acts on single streams of the mirrors of MirrorService. It is for operators.
 type MirrorStreamServiceServer interface {
-	// PromoteMirrorStreams is PromoteMirror for some streams, while the mirror goes on copying the others.
+	// PromoteMirrorStreams is PromoteMirror for some streams, while the mirror continues to copy the others.
 	// Poll GetMirror until their states are PROMOTED. A mirror runs one promotion at a time, and a forced one
 	// replaces another only if it covers all its streams. It needs format version 7.
 	PromoteMirrorStreams(context.Context, *PromoteMirrorStreamsRequest) (*PromoteMirrorStreamsResponse, error)

@@ -28,7 +28,7 @@ type Kind interface {
 }
 
 // Adopter is a Kind whose resources can stay when their stream becomes the copy of the one that has replaced it.
-// Those of any other Kind are deleted, and the mirror creates them again.
+// The resources of any other Kind are deleted, and the mirror creates them again.
 type Adopter interface {
 	// Adopt marks a resource on a stopped stream as a standby, as if Import had created it.
 	Adopt(ctx context.Context, s Stream, r Resource) error

@@ -25,7 +25,7 @@ stopped: stop its producers first. The promotion then waits until the copies hav
 --force is for a source that is lost. It does not contact the source, and prints the last copied record of each shard.
 Later records stay behind, and their sequence numbers are never used again.
 
---stream promotes only some streams. The mirror goes on copying the others, which stay writable only at the source.
+--stream promotes only some streams. The mirror continues to copy the others, which stay writable only at the source.
 
 A promotion continues if the command is interrupted or times out. Repeat the command to wait for it, or use --abort.`,
 		Example: "  runnel mirror promote move\n  runnel mirror promote move --stream orders\n  runnel mirror promote standby --force\n  runnel mirror promote standby --abort",

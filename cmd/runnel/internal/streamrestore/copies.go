@@ -28,7 +28,7 @@ type copiedRun struct {
 	expired                 bool // it may include records that were put, and cannot be decoded
 }
 
-// copiedRuns are those of a shard in one group, oldest first.
+// copiedRuns lists the runs of copied records that a shard has in one group, oldest first.
 type copiedRuns []copiedRun
 
 // add notes the copies in a shard's state in one group, and returns their runs.

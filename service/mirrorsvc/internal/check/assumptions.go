@@ -102,5 +102,5 @@ func (c *checker) reportUntestable() {
 	}
 	c.about("expiry", "").untested("whether records stay for the retention period, and closed shards as long as their records")
 	c.about("recreation", "").untested("whether a recreated stream has another creation time")
-	c.about("iterators", "").untested("whether an iterator works again after a failed call, and whether empty pages tell the age of its position")
+	c.about("iterators", "").untested("whether an iterator works again after a failed call, and whether empty pages report the age of the iterator's position")
 }

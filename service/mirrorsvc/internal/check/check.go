@@ -37,7 +37,7 @@ const (
 type Config struct {
 	Mirror *definition.Mirror // without streams
 	Source *connect.Source
-	// Warnings are those that opening the source has given.
+	// Warnings holds the warnings from opening the source.
 	Warnings []string
 	Memory   mirror.Budget
 	Disks    Disks

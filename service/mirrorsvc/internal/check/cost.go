@@ -55,7 +55,7 @@ func (b backlog) catchUp(start float64) float64 {
 	return start + (b.bytes+b.writeRate*start)/(b.readRate-b.writeRate)
 }
 
-// cost is that of copying a stream.
+// cost estimates what copying a stream requires.
 type cost struct {
 	backlog
 	seconds float64

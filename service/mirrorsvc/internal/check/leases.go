@@ -93,7 +93,7 @@ func (c *checker) tryCheckpoints(ctx context.Context, f topic, all []leases.Chec
 	}
 }
 
-// tryCheckpoint returns what is wrong with a checkpoint, or an error if it cannot tell.
+// tryCheckpoint returns what is wrong with a checkpoint, or an error if the checkpoint could not be tested.
 func (s *streamCheck) tryCheckpoint(ctx context.Context, p leases.Checkpoint, ends func() ([]mirror.Progress, error)) (problem string, _ error) {
 	shard, listed := lineage.Find(s.remote.Shards, p.Shard)
 	switch {

@@ -49,7 +49,7 @@ func (p *profile) gap(i int) (estimate piece, worst float64) {
 	lengthMs := float64(max(after.fromMs-before.toMs, 0))
 	scale := lengthMs / float64(max(before.toMs-before.fromMs+after.toMs-after.fromMs, 1))
 	estimate = piece{fromMs: before.toMs, toMs: after.fromMs, records: scale * (before.records + after.records), bytes: scale * (before.bytes + after.bytes)}
-	// A piece that begins with a pause may end in a burst, which can go on.
+	// A piece that begins with a pause may end in a burst, which can continue after the piece.
 	const unseenPerMs = 1.0 / 3_600_000
 	burst := before.records / float64(max(before.toMs-before.firstMs, 1))
 	return estimate, max(estimate.records, lengthMs*max(burst, after.records/float64(max(after.toMs-after.fromMs, 1)), unseenPerMs))

@@ -180,7 +180,7 @@ func (p *sampler) measure(ctx context.Context, from stream.From, untilMs int64, 
 		} else if empty++; got.fromMs != 0 {
 			got.toMs = max(got.toMs, min(p.nowMs()-page.BehindMs, untilMs))
 		}
-		// The first read goes on after it has caught up, to see whether it really has.
+		// The first read continues after it has caught up, to see whether it really has.
 		if page.Ended || page.CaughtUp && (caughtUp || from.Kind != stream.TrimHorizon) {
 			got.toMs = untilMs
 		}

@@ -22,7 +22,7 @@ const (
 	moto
 )
 
-// recognize finds the product from a shard iterator. A description cannot tell: every member that the released
+// recognize finds the product from a shard iterator. A description is not enough: every member that the released
 // Runnels send is also AWS's, and so is the layout of their numbers.
 func (r *remote) recognize(ctx context.Context, listed []mirror.Shard) (product, error) {
 	if !slices.ContainsFunc(listed, func(s mirror.Shard) bool { return s.CreatedSec != 0 || len(s.StartNumber) == 1 }) {

@@ -133,7 +133,7 @@ func ReadSource(ctx context.Context, cfg Config) (Result, error) {
 	})
 }
 
-// ReadLocal returns the checkpoints that the local table has for the shards of the copies, whoever wrote
+// ReadLocal returns the checkpoints that the local table has for the shards of the copies, whichever client wrote
 // them. It fails with CodeNotFound if there is no such table.
 func ReadLocal(ctx context.Context, cfg Config) (Result, error) {
 	return attempt(ctx, cfg, (*copier).readLocal)
@@ -191,7 +191,7 @@ func (c *copier) run(ctx context.Context) (Result, error) {
 // fan-out, an idle shard takes up to 18 to settle.
 const settleTimeout = 25 * time.Second
 
-// translate reads the source's table. A sequence number does not tell whether its
+// translate reads the source's table. A sequence number does not show whether its
 // record has expired or has yet to be copied, so it waits until the copies are complete up to that read.
 func (c *copier) translate(ctx context.Context, stored table) (table, Result, error) {
 	original, err := scan(ctx, c.source.Do, c.local.name)

@@ -34,7 +34,7 @@ func bridge(open, next []mirror.Shard, taken func(index uint32) bool) (bridged [
 		}
 		standIns, ok := firstMerges(parents, child, free)
 		if !ok {
-			return nil, fmt.Errorf("the shards between those of the copy and %s have expired at the source, and left too few IDs to replace them", stream.ShardName(child.Index))
+			return nil, fmt.Errorf("the shards between the copy's shards and %s have expired at the source, and left too few IDs to replace them", stream.ShardName(child.Index))
 		}
 		bridged = append(bridged, standIns...)
 	}
@@ -81,7 +81,7 @@ func childOf(parents []mirror.Shard, child mirror.Shard) mirror.Shard {
 func standIn(index uint32, pair []mirror.Shard, descendant mirror.Shard) mirror.Shard {
 	sh := childOf(pair, descendant)
 	sh.Index, sh.EndNumber, sh.Closed = index, "", true
-	sh.CreatedSec = min(sh.CreatedSec, 1) // the broker raises it above those of the parents
+	sh.CreatedSec = min(sh.CreatedSec, 1) // the broker raises it above the parents' creation times
 	if pair[0].Range.Start.Compare(sh.Range.Start) > 0 {
 		sh.Range.Start = pair[0].Range.Start
 	}

@@ -77,7 +77,7 @@ func (ps *Planners) LeaseCopy(ctx context.Context, m *definition.Mirror, source 
 func (ps *Planners) leasedStreams(ctx context.Context, m *definition.Mirror, source *connect.Source) (all []leases.Stream, _ error) {
 	for _, st := range m.Streams {
 		if st.Stop != nil && ps.store.Copy(m, st.Name) == nil {
-			if st.Left() || st.Retired() { // its leases must not keep those of other streams from being copied
+			if st.Left() || st.Retired() { // its leases must not block the copying of other streams' leases
 				all = append(all, leases.Stream{Name: st.Name, Expired: func(uint32) bool { return true }})
 			}
 			continue

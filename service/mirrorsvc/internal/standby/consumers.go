@@ -49,7 +49,7 @@ func (s *Standby) Consumers(ctx context.Context, name string) (all []Consumer, _
 	return all, nil
 }
 
-// checkpoints returns those of a resource, if it has any. groups has the names of the stream's consumer groups.
+// checkpoints returns a resource's checkpoints, if it has any. groups has the names of the stream's consumer groups.
 func (s *Standby) checkpoints(ctx context.Context, of mirrored.Stream, r mirrored.Resource, groups map[string]bool) ([]mirror.Checkpoint, error) {
 	if kind, ok := s.kind(r.Kind).(mirrored.Positioner); ok {
 		return kind.Positions(ctx, of, r)

@@ -65,7 +65,7 @@ func (v *view) mirror(ctx context.Context) *runnelv1.Mirror {
 	}
 	running := slices.ContainsFunc(out.Streams, func(s *runnelv1.MirrorStream) bool { return s.GetState() != stopped && !left(s) })
 	for _, s := range out.Streams {
-		if !left(s) && (s.GetState() != stopped || !running) { // its lag would hide that of the others
+		if !left(s) && (s.GetState() != stopped || !running) { // its lag would hide the other streams' lag
 			add(out.Progress, s.GetProgress())
 		} else {
 			out.Progress.CopiedRecords += s.GetProgress().GetCopiedRecords()

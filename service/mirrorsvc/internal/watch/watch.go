@@ -24,7 +24,7 @@ const (
 	checkTimeout    = 5 * time.Minute
 )
 
-// errEnded means that the two sides can no longer diverge, or that the watch could not tell.
+// errEnded means that the two sides can no longer diverge, or that the watch cannot detect whether they do.
 var errEnded = errors.New("the watch has ended")
 
 // Watcher creates the workers of one node. All fields are required.

@@ -96,7 +96,7 @@ func (r *imageReader) scan(ctx context.Context, keys kv.Range) (rows []kv.Item, 
 	return rows, nil
 }
 
-// entries decodes the chunks of a span among rows. A committed chunk never changes, so they are those of the
+// entries decodes the chunks of a span among rows. A committed chunk never changes, so the chunks belong to the
 // head if all exist.
 func (r *imageReader) entries(ctx context.Context, prefix string, s span, rows []kv.Item) (_ [][]byte, err error) {
 	var data Entries
