@@ -45,7 +45,7 @@ func (svc *Service) Admit(ctx context.Context, s *metadata.Stream, bytes int64) 
 	if logstore.IsVideo(s.Name) && !roomForVideo(svc.cluster.Store().Space()) {
 		return Admission{}, errNoRoomForVideo
 	}
-	var timeout <-chan time.Time
+	var began time.Time
 	for {
 		limits := svc.limitsOf(svc.Current(), s)
 		if len(limits) == 0 {
@@ -58,17 +58,17 @@ func (svc *Service) Admit(ctx context.Context, s *metadata.Stream, bytes int64) 
 		if _, ok := svc.meta.StreamByID(s.ID); !ok { // it will never be measured
 			return a, svc.groups.Account().NoStream(s.Name)
 		}
-		if timeout == nil {
-			wait := firstMeasurementTimeout
-			if caps.IsStorageError(err) {
-				wait = estimateTimeout
-			}
-			timeout = time.After(wait)
+		if began.IsZero() {
+			began = time.Now()
+		}
+		timeout := firstMeasurementTimeout
+		if caps.IsStorageError(err) {
+			timeout = estimateTimeout
 		}
 		svc.measureSoon()
 		select {
 		case <-measured:
-		case <-timeout:
+		case <-time.After(timeout - time.Since(began)):
 			return a, err
 		case <-ctx.Done():
 			return a, err
@@ -81,8 +81,8 @@ func (svc *Service) Admit(ctx context.Context, s *metadata.Stream, bytes int64) 
 // charge charges all limits or none. If the next measurement could admit the put, charge returns a
 // channel to wait on, and the error to return if that measurement does not come.
 //
-// The estimate of finished puts is too high: it ignores compression, and a measurement that overlapped
-// a put may include that put already. So that estimate alone makes a put wait, and does not throttle it.
+// The estimate of admitted bytes can be too high: it ignores compression, and a measurement that overlapped
+// a put may include that put already. So only the measured size throttles a put at once.
 func (svc *Service) charge(limits []limit, bytes int64) (_ Admission, measured <-chan struct{}, _ error) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
@@ -94,7 +94,7 @@ func (svc *Service) charge(limits []limit, bytes int64) (_ Admission, measured <
 			return Admission{}, svc.measured, errUnmeasured
 		}
 		switch room := l.room(t.size); {
-		case t.admitted-t.finished >= room:
+		case room <= 0:
 			return Admission{}, nil, caps.StorageError(l.problem())
 		case t.admitted >= room:
 			estimatedFull = caps.StorageError(l.problem())

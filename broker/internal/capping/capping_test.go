@@ -71,38 +71,41 @@ func TestPutsInFlightCountAcrossMeasurements(t *testing.T) {
 // A measurement that overlaps a put may include it, while the estimate counts it too.
 func TestPutCountedTwiceDoesNotThrottleTheNext(t *testing.T) {
 	const size = 600 << 10
-	withCap(t, caps.Cap{Bytes: 1 << 20}, func(t *testing.T, n *testnode.Node, svc *Service, s *metadata.Stream) {
-		admit := func() (a Admission, waited time.Duration, err error) {
-			began := time.Now()
-			a, err = svc.Admit(t.Context(), s, size)
-			return a, time.Since(began), err
-		}
-		storeDuringMeasurement := func(a Admission) {
-			n.Append(s.OpenShards()[0], strings.Repeat("x", size))
-			svc.measure(t.Context(), round{})
-			a.Done()
-		}
-		first, _, err := admit()
-		if err != nil {
-			t.Fatal(err)
-		}
-		storeDuringMeasurement(first)
+	for _, concurrent := range []bool{false, true} {
+		withCap(t, caps.Cap{Bytes: 1 << 20}, func(t *testing.T, n *testnode.Node, svc *Service, s *metadata.Stream) {
+			wantThrottled := func(after time.Duration) {
+				t.Helper()
+				began := time.Now()
+				if _, err := svc.Admit(t.Context(), s, size); !caps.IsStorageError(err) || time.Since(began) != after {
+					t.Errorf("concurrent = %t: got %v after %v, want throttling after %v", concurrent, err, time.Since(began), after)
+				}
+			}
+			putDuringMeasurement := func() Admission {
+				t.Helper()
+				a, err := svc.Admit(t.Context(), s, size)
+				if err != nil {
+					t.Fatalf("concurrent = %t: a put is throttled although the cap has room: %v", concurrent, err)
+				}
+				n.Append(s.OpenShards()[0], strings.Repeat("x", size))
+				svc.measure(t.Context(), round{})
+				return a
+			}
+			first := putDuringMeasurement()
+			if !concurrent {
+				first.Done()
+			}
+			wantThrottled(estimateTimeout) // no measurement comes
 
-		if _, waited, err := admit(); !caps.IsStorageError(err) || waited != estimateTimeout {
-			t.Errorf("with no measurement, a put gets %v after %v; want throttling after %v", err, waited, estimateTimeout)
-		}
-
-		time.AfterFunc(measurePause, func() { svc.measure(t.Context(), round{}) })
-		second, _, err := admit()
-		if err != nil {
-			t.Fatalf("a put is throttled although the cap has room: %v", err)
-		}
-		storeDuringMeasurement(second)
-
-		if _, waited, err := admit(); !caps.IsStorageError(err) || waited != 0 {
-			t.Errorf("at the cap, a put gets %v after %v; want throttling at once", err, waited)
-		}
-	})
+			time.AfterFunc(measurePause, func() {
+				if concurrent {
+					first.Done()
+				}
+				svc.measure(t.Context(), round{})
+			})
+			putDuringMeasurement().Done()
+			wantThrottled(0) // the measured size fills the cap
+		})
+	}
 }
 
 // overfill stores 2 MiB in 32 records, and measures them.
