@@ -21,7 +21,7 @@ const (
 // reporter sends findings, and cancels the check if it cannot. It is safe for concurrent use.
 type reporter struct {
 	send   func(*runnelv1.CheckMirrorResponse) error
-	ctx    context.Context //nolint:containedctx // the value serves a single call
+	ctx    context.Context //nolint:containedctx // a reporter serves a single call
 	cancel context.CancelCauseFunc
 
 	mu         sync.Mutex

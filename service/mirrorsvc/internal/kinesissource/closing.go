@@ -12,7 +12,7 @@ import (
 // The API does not say when a shard was closed, but the copy needs that time: it expires the shard by it, and
 // orders no record of a child before it. An error in it changes no record and no sequence number.
 
-// openedMs returns when the parents of s closed, or 0 if the numbers do not show it. A Runnel's always do. Foreign
+// openedMs returns when the parents of s closed, or 0 if the numbers do not show it. A Runnel's numbers always do. Foreign
 // numbers are believed only if two of them agree on a time within the life of the stream.
 func openedMs(listed []mirror.Shard, s *mirror.Shard, createdMs int64) int64 {
 	const maxDifferenceSec = 60
