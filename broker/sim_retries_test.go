@@ -15,6 +15,9 @@ import (
 // simAttemptTimeout is the longest that an SDK waits for a response, and that nodes work on its request.
 const simAttemptTimeout = 5 * time.Second
 
+// simMaxBackoff is the longest pause of an SDK before a retry. Replicas restart and leaders change in that time.
+const simMaxBackoff = 20 * time.Second
+
 // simCall is one call of an SDK, and what its attempts have returned.
 type simCall struct {
 	sdkCall
@@ -40,7 +43,8 @@ func (w *simWorld) retryCalls() {
 		}
 		began, doubts := time.Now(), w.doubts()
 		var attempts sync.WaitGroup
-		for _, number := range rng.Perm(1 + rng.IntN(4)) {
+		numbers := rng.Perm(1 + rng.IntN(4))
+		for _, number := range numbers {
 			own := rand.New(rand.NewPCG(rng.Uint64(), 0))
 			attempts.Go(func() { c.attempt(own, uint16(number+1)) })
 			if rng.IntN(3) > 0 { // otherwise two attempts are in flight
@@ -49,7 +53,12 @@ func (w *simWorld) retryCalls() {
 			}
 		}
 		attempts.Wait()
+		late := rand.New(rand.NewPCG(rng.Uint64(), 0))
 		w.load.Go(func() {
+			if late.IntN(2) == 0 {
+				w.pause(time.Duration(late.Int64N(int64(simMaxBackoff))))
+				c.attempt(late, uint16(len(numbers)+1))
+			}
 			time.Sleep(simAttemptTimeout) // a request whose connection was lost may still be stored
 			w.register.settleCall(c, first, floors, w.doubts() != doubts || time.Since(began) > time.Minute)
 		})
