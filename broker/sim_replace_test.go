@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/runnel-io/runnel/raftlog"
 	"github.com/runnel-io/runnel/storage"
 )
 
@@ -73,6 +74,23 @@ func (w *simWorld) settled(ctx context.Context) error {
 		slices.Sort(voters)
 		if len(voters) != simVoters || g.ID > 0 && !slices.Equal(voters, g.Want) {
 			return fmt.Errorf("on %v vote %v for group %d", g.Want, voters, g.ID)
+		}
+		// The status has the committed members, but Raft counts votes by the latest ones. If a rebuild's
+		// removal is still uncommitted, a lost disk would take a second replica of three.
+		if latest := w.latestMembers(g.Leader, g.ID); !slices.Equal(latest, g.Members) {
+			return fmt.Errorf("the members of group %d are changing from %v to %v", g.ID, g.Members, latest)
+		}
+	}
+	return nil
+}
+
+// latestMembers returns a group's members according to the end of a node's log, or nil if the node does not run it.
+func (w *simWorld) latestMembers(node string, group uint32) []raftlog.Member {
+	for _, n := range w.living() {
+		if b := n.life.Load().broker.Load(); n.id == node && b != nil {
+			if g := b.cluster.Raft(group); g != nil {
+				return g.Members()
+			}
 		}
 	}
 	return nil
