@@ -212,7 +212,7 @@ planted: ## deliberate bugs, each of which a test must catch; PART=1/3 for a thi
 	GO="$(GO)" .ci/planted
 	RUNNEL_PLANTED=1 $(GO) test -tags grpcnotrace,integration -count=1 -run TestPowerCutCatchesMissingSync ./node
 
-bench: build ## puts, replay, tiered replay and scaling; see docs/benchmarks.md
+bench: build ## puts, replay, tiered replay and scaling; see docs/reference/benchmarks.md
 	CGO_ENABLED=0 $(GO) build -trimpath -o bin/onenode ./bench/onenode
 	bin/onenode -runnel bin/runnel
 

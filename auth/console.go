@@ -51,7 +51,7 @@ func SessionOf(ctx context.Context) *Session {
 
 // SessionToken returns a token for an authenticated caller; the guard must be in strict mode. The
 // token is signed with the caller's own secret, so every node can verify it and none stores it.
-// docs/format/tokens.md describes it.
+// docs/internals/formats/tokens.md describes it.
 func (g *Guard) SessionToken(c *Caller) (string, error) {
 	if !c.isKey() {
 		return "", &Error{Code: CodeUnrecognized, Message: "The console does not accept a role's temporary credentials. Sign in with an access key."}

@@ -9,7 +9,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// annsToken was computed with Python's hmac module, following docs/format/tokens.md.
+// annsToken was computed with Python's hmac module, following docs/internals/formats/tokens.md.
 const annsToken = "1.QU5O.1793836800.8Yk2--czWY2qctA8bLAuaqNxTZKlmnuApEh4WwO6wGU"
 
 func TestSessionTokenFormat(t *testing.T) {

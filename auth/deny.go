@@ -48,7 +48,7 @@ func splitARN(arn string) arnParts {
 }
 
 // findDeny looks for a Deny that applies to a request without naming exactly its action and resource.
-// of is the policy of that resource, or nil. docs/security.md lists the relations.
+// of is the policy of that resource, or nil. docs/operations/security.md lists the relations.
 func (g *Guard) findDeny(identity []*policy.Policy, of *policy.Policy, request *policy.Request) error {
 	r := *request
 	arn := splitARN(r.Resource)

@@ -39,7 +39,7 @@ type Roles interface {
 // UseRoles makes the guard accept sessions of roles. It must be called before the guard's first use.
 func (g *Guard) UseRoles(roles Roles) { g.roles = roles }
 
-// RoleSession describes a caller that acts as a role. Its JSON encoding is a stored format: see docs/format/roles.md.
+// RoleSession describes a caller that acts as a role. Its JSON encoding is a stored format: see docs/internals/formats/roles.md.
 type RoleSession struct {
 	ID         string `json:"id"`            // of the role; a later role of the same name has another
 	ARN        string `json:"arn"`           // of the role

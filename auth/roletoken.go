@@ -28,7 +28,7 @@ type tokenClaims struct {
 
 // Seal returns the temporary credentials of a session. All three parts derive from the session and a
 // token key of the cluster, so every node can verify them, and neither nodes nor backups hold them.
-// Strict mode rejects what the zero key seals. docs/format/roles.md describes the format.
+// Strict mode rejects what the zero key seals. docs/internals/formats/roles.md describes the format.
 func (s *RoleSession) Seal(key stream.TokenKey) (accessKeyID, secret, token string) {
 	claims, _ := json.Marshal(tokenClaims{*s, key.ID}) // strings and numbers always encode
 	return seal(tokenPrefix+base64.RawURLEncoding.EncodeToString(claims), key)

@@ -6,5 +6,5 @@
 // counts for nothing, and is used by the next one.
 //
 // How a cluster is asked for its rows is the Source; package restore makes a data
-// directory of a backup. docs/format/backup.md draws the files.
+// directory of a backup. docs/internals/formats/backup.md draws the files.
 package backup

@@ -21,7 +21,7 @@ type serviceHandler func(context.Context, []byte) ([]byte, error)
 var callService = cluster.Call[serviceCall, cluster.Raw]{Name: "service.call", Idempotent: true}
 
 // ServiceCall names an idempotent call between the services of two nodes. Requests and responses
-// travel as JSON; see docs/format/peer.md.
+// travel as JSON; see docs/internals/formats/peer.md.
 type ServiceCall[Req, Resp any] string
 
 // Handle makes f serve the call on this node. Until then, the call fails with CodeUnavailable.

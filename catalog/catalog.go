@@ -66,7 +66,7 @@ type Catalog struct {
 // New returns a Catalog.
 func New(cfg Config) *Catalog { return &Catalog{cfg: cfg} }
 
-// format is the version of what is in documents; see docs/format/catalog.md.
+// format is the version of what is in documents; see docs/internals/formats/catalog.md.
 const format = 1
 
 // content is what a document says: one of its members.

@@ -15,7 +15,7 @@ import (
 //
 // Subscription.Position advances over the skipped records. An aggregate is sent whole if one of its records
 // matches. An invalid pattern fails with stream.CodeValidation, and a cluster that cannot filter with
-// stream.CodeInvalidArgument. docs/filters.md describes the patterns. By default, or with "", there is no filter.
+// stream.CodeInvalidArgument. docs/streams/filters.md describes the patterns. By default, or with "", there is no filter.
 func WithFilter(pattern string) SubscribeOption { return func(s *subscribing) { s.filter = pattern } }
 
 // Skipped counts stored records that a filter has kept from a reader.

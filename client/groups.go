@@ -11,7 +11,7 @@ import (
 )
 
 // Heartbeat is the request that a consumer group member sends periodically. Most programs should
-// use package consumer instead. docs/consumer-groups.md describes the protocol.
+// use package consumer instead. docs/streams/consumer-groups.md describes the protocol.
 type Heartbeat struct {
 	Group   string
 	Member  string        // unique ID chosen by the member; constant for its lifetime

@@ -40,7 +40,7 @@ func (c *Client) keys(kind callKind) runnelv1.KeyServiceClient {
 }
 
 // CreateKey creates an access key. Like all key, node and backup management calls, it requires
-// operator access; see docs/security.md.
+// operator access; see docs/operations/security.md.
 func (c *Client) CreateKey(ctx context.Context, spec KeySpec) (NewKey, error) {
 	resp, err := c.keys(mutating).CreateKey(ctx, &runnelv1.CreateKeyRequest{
 		Account: spec.Account, User: spec.User, Policies: spec.Policies, ExpiresAfterMs: spec.ExpiresAfter.Milliseconds(), Session: spec.Session,

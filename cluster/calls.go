@@ -19,7 +19,7 @@ type Peers interface {
 }
 
 // Call declares a call between nodes. Requests and responses travel as JSON, so Name and the JSON
-// names of all fields are wire format; see docs/format/peer.md.
+// names of all fields are wire format; see docs/internals/formats/peer.md.
 type Call[Req, Resp any] struct {
 	Name string
 	// Idempotent marks a call that is safe to repeat. A lost response is then reported as

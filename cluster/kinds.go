@@ -14,7 +14,7 @@ import (
 // Kind is a type of data group: a state machine and what runs beside it on each replica. A
 // group's kind is recorded in the metadata and never changes.
 type Kind struct {
-	ID      uint8  // stored in the metadata; see docs/format/metadata.md
+	ID      uint8  // stored in the metadata; see docs/internals/formats/metadata.md
 	Name    string // for messages, such as "the key-value store"
 	Version uint32 // the format version that groups of this kind require
 

@@ -67,7 +67,7 @@ until_ready() {
 
 # recipe runs the Testcontainers recipe as the manual prints it. Ryuk is off, because its image would have to be pulled.
 recipe() (
-	awk '/^```/ { python = /python/; next } python' docs/stacks/local.md >"$dir/test_recipe.py"
+	awk '/^```/ { python = /python/; next } python' docs/services/stacks/local.md >"$dir/test_recipe.py"
 	cd "$dir"
 	echo 'Resources: {Orders: {Type: "AWS::Kinesis::Stream", Properties: {Name: orders}}}' >template.yaml
 	TESTCONTAINERS_RYUK_DISABLED=true TESTCONTAINERS_CONNECTION_MODE=docker_host python/bin/pytest -q test_recipe.py

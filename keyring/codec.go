@@ -12,7 +12,7 @@ import (
 
 const version = 1
 
-// The file as docs/format/keyring.md draws it.
+// The file as docs/internals/formats/keyring.md draws it.
 type (
 	fileForm struct {
 		Version int       `json:"version"`

@@ -4,7 +4,7 @@
 //
 // It encrypts no records and knows no streams: who seals blocks asks for a data
 // key once in a while. The forms of the file and of what it wraps are drawn in
-// docs/format/keyring.md.
+// docs/internals/formats/keyring.md.
 package keyring
 
 import (

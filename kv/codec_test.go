@@ -33,7 +33,7 @@ var (
 
 const goldenBatchHex = "01 02 09 8601 02 05 02 aa0000000000000000000000000000bb 03"
 
-// These bytes are in logs and on disks, and in docs/format/kv.md. They must never change.
+// These bytes are in logs and on disks, and in docs/internals/formats/kv.md. They must never change.
 var (
 	goldenCommands = []struct {
 		command command

@@ -185,7 +185,7 @@ func TestQuarantinedReplicaLooksForTheLeaderAgain(t *testing.T) {
 	})
 }
 
-// forgeHash changes the running hash of a group (docs/format/shardlog.md) on the disk of a node that does not run.
+// forgeHash changes the running hash of a group (docs/internals/formats/shardlog.md) on the disk of a node that does not run.
 func forgeHash(t *testing.T, disk storage.FS, group uint32) {
 	t.Helper()
 	store, err := storage.Open(storage.Config{Dir: StoreDir("data"), FS: disk, Logger: slog.New(slog.DiscardHandler)})

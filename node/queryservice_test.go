@@ -171,7 +171,7 @@ func TestChartLimitHoldsForConcurrentWriters(t *testing.T) {
 func TestRunQueryStreamsRows(t *testing.T) {
 	testenv.IntegrationOnly(t)
 	if _, err := exec.LookPath("duckdb"); err != nil {
-		testenv.Missing(t, "duckdb", "see docs/query/overview.md")
+		testenv.Missing(t, "duckdb", "see docs/services/query/overview.md")
 	}
 	t.Parallel()
 	n := startQueries(t)

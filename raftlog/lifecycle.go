@@ -17,7 +17,7 @@ import (
 )
 
 // What the library is run with. Shorter timeouts cause elections when a disk is
-// slow; longer ones delay failover (docs/design/replication.md).
+// slow; longer ones delay failover (docs/internals/design/replication.md).
 const (
 	heartbeatTimeout = 1200 * time.Millisecond
 	leaderLease      = 900 * time.Millisecond

@@ -16,7 +16,7 @@ import (
 	"github.com/runnel-io/runnel/raftlog/logstore"
 )
 
-// The rules under which the library is safe, as docs/raft-and-pebble.md has them.
+// The rules under which the library is safe, as docs/internals/raft-and-pebble.md has them.
 
 func TestConfigurationKeepsTheRules(t *testing.T) {
 	h := &Host{cfg: Config{NodeID: "n", Truncation: Truncation{}.withDefaults(true), Logger: slog.New(slog.DiscardHandler)}}

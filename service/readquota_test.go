@@ -28,7 +28,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// These tests hold the table of docs/quotas.md. All durations are simulated.
+// These tests hold the table of docs/streams/quotas.md. All durations are simulated.
 
 const (
 	firstShard = "shardId-000000000000"

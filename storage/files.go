@@ -8,7 +8,7 @@ import (
 )
 
 // Small files stand beside Pebble's, for what must not be lost together with
-// them. docs/format/files.md draws them.
+// them. docs/internals/formats/files.md draws them.
 
 // WriteFile replaces a small file, whole or not at all, and returns when that
 // is on disk.

@@ -18,7 +18,7 @@ import (
 )
 
 // From format version 5 on, the journal replaces Pebble's write-ahead log. Three rules keep the two
-// consistent (docs/format/journal.md):
+// consistent (docs/internals/formats/journal.md):
 //
 //   - Batches enter Pebble in journal order, each with a row that holds the end of its record.
 //     Pebble flushes whole memtables in order, so its tables always equal a prefix of the journal,

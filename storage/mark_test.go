@@ -152,5 +152,5 @@ func TestSyncBesideSet(t *testing.T) {
 	}
 }
 
-// The layout in docs/format/files.md.
+// The layout in docs/internals/formats/files.md.
 const markSlot, markSlotBase = 512, 4096

@@ -32,7 +32,7 @@ func options(s *Store) *pebble.Options {
 		Logger:                     s.events,
 	}
 	// Tables end with their group or segment (key.TableLimit), so that new rows overlap few old
-	// ones (docs/design/storage.md#compactions).
+	// ones (docs/internals/design/storage.md#compactions).
 	o.TargetFileSizes[0] = 64 << 20
 	for i := 1; i < len(o.TargetFileSizes); i++ {
 		o.TargetFileSizes[i] = 4 << 20

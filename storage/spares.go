@@ -6,7 +6,7 @@ import "time"
 const spareCheckInterval = time.Second
 
 // spareState is the part of a Store that limits how long recycled journal files keep deleted values
-// and disk space (docs/design/storage.md#recycled-files).
+// and disk space (docs/internals/design/storage.md#recycled-files).
 type spareState struct {
 	added   chan struct{}
 	stop    chan struct{}

@@ -11,7 +11,7 @@
 // ErrCorrupt and told to OnCorruption, never with other data.
 //
 // All methods of Store may be called by many goroutines; a Batch, an Iter and
-// a Mark belong to one each. docs/format/files.md says which files there are.
+// a Mark belong to one each. docs/internals/formats/files.md says which files there are.
 package storage
 
 import (

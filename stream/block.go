@@ -25,7 +25,7 @@ type BlockHeader struct {
 	Bytes     uint64 // total size of the records, as by Record.Size
 }
 
-// The layout is drawn in docs/format/block.md. All integers are little-endian.
+// The layout is drawn in docs/internals/formats/block.md. All integers are little-endian.
 const (
 	blockVersion    = 1
 	blockHeaderSize = 32

@@ -79,7 +79,7 @@ func TestBlockRoundTrip(t *testing.T) {
 	})
 }
 
-// The example that docs/format/block.md draws.
+// The example that docs/internals/formats/block.md draws.
 func TestBlockBytes(t *testing.T) {
 	got := AppendBlock(nil, BlockHeader{First: 7, ArrivedMs: 1000}, []Record{{PartitionKey: "k", Data: []byte("ab")}, {Data: []byte("c")}})
 	want := "01000000" + "02000000" + "0700000000000000" + "e803000000000000" + "0400000000000000" +

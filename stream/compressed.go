@@ -5,7 +5,7 @@ import (
 	"hash/crc32"
 )
 
-// Compressed blocks are drawn in docs/format/block.md. This package knows their layout, but no codec.
+// Compressed blocks are drawn in docs/internals/formats/block.md. This package knows their layout, but no codec.
 
 // flagCompressed is the value of a block's third byte if its body is compressed.
 const flagCompressed = 1

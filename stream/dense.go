@@ -7,7 +7,7 @@ import (
 )
 
 // The blocks of a dense pack share one header and checksum, so each costs 8 bytes instead of 48.
-// Reading a block re-encodes it. The layout is drawn in docs/format/block.md.
+// Reading a block re-encodes it. The layout is drawn in docs/internals/formats/block.md.
 const (
 	denseVersion = 2
 

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// exampleDense is that of docs/format/block.md.
+// exampleDense is that of docs/internals/formats/block.md.
 func exampleDense() []byte {
 	var p DensePacker
 	b := p.Append(nil, 3, []Record{{PartitionKey: "k", Data: []byte("a")}})

@@ -7,7 +7,7 @@ import (
 	"sort"
 )
 
-// The layout is drawn in docs/format/block.md. All integers are little-endian.
+// The layout is drawn in docs/internals/formats/block.md. All integers are little-endian.
 const (
 	packVersion = 1
 

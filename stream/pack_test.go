@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// examplePack is that of docs/format/block.md.
+// examplePack is that of docs/internals/formats/block.md.
 func examplePack() []byte {
 	var p Packer
 	var b []byte

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 )
 
-// Sealed blocks are drawn in docs/format/block.md.
+// Sealed blocks are drawn in docs/internals/formats/block.md.
 const (
 	sealedHeaderSize = 64
 	saltSize         = 16

@@ -75,7 +75,7 @@ func TestSealedRoundTrip(t *testing.T) {
 
 var twoRecords = []Record{{PartitionKey: "k", Data: []byte("ab")}, {Data: []byte("c")}}
 
-// The example that docs/format/block.md draws.
+// The example that docs/internals/formats/block.md draws.
 func TestSealedBlockBytes(t *testing.T) {
 	key := NewDataKey(1, [DataKeySize]byte{}, bytes.NewReader(make([]byte, saltSize)))
 	got := AppendSealedBlock(nil, BlockHeader{First: 7, ArrivedMs: 1000}, twoRecords, ShardID{Stream: 1}, seal(t, key))

@@ -99,7 +99,7 @@ var partlyServed = regexp.MustCompile(`^(AmazonAthena\.|AmazonSSM\.|TrentService
 func (a *answer) unknownOperation(r *http.Request) *Error {
 	e := &Error{Code: CodeUnknownOperation}
 	if name, ok := strings.CutPrefix(r.Header.Get("X-Amz-Target"), "AWSGlue."); ok {
-		e.Message = fmt.Sprintf("Runnel does not serve the Glue operation %.100q. It serves the operations that docs/glue-api.md and docs/glue-jobs-api.md list.", name)
+		e.Message = fmt.Sprintf("Runnel does not serve the Glue operation %.100q. It serves the operations that docs/reference/api/glue.md and docs/reference/api/glue-jobs.md list.", name)
 	} else if a.protocol != JSON11 || partlyServed.MatchString(targetOf(r)) {
 		api, name, _ := strings.Cut(strings.TrimPrefix(targetOf(r), rpcPath), ".")
 		e.Message = fmt.Sprintf("Runnel does not serve the operation %.100q of the API %.100q.", name, api)

@@ -31,7 +31,7 @@ const (
 // dataKeys has one data key of a backup for each version of a master key that the backup needs.
 //
 // The keys of streams are in the metadata. Services store theirs in rows of many formats, but always as an
-// envelope or as the JSON of an envelope.Ref (docs/format/keyring.md). Searching for these two forms covers
+// envelope or as the JSON of an envelope.Ref (docs/internals/formats/keyring.md). Searching for these two forms covers
 // every service without a decoder for each.
 type dataKeys map[string]envelope.Ref
 

@@ -39,7 +39,7 @@ func bucketsInDataDir(t *testing.T, dataDir string) func(*node.Config) {
 	}
 }
 
-// copyObjects is the procedure in docs/backup.md. The quick tests may need only coreutils, so it uses cp if tar is missing.
+// copyObjects is the procedure in docs/operations/backup.md. The quick tests may need only coreutils, so it uses cp if tar is missing.
 func copyObjects(t *testing.T, from, to string) {
 	t.Helper()
 	archive := filepath.Join(t.TempDir(), "objects.tar")

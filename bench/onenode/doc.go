@@ -1,6 +1,6 @@
 // Command onenode benchmarks one node, or a cluster on one machine. It starts fresh runnel processes
 // with quotas off for each scenario and loads them through package client. Results are published in
-// docs/benchmarks.md. It needs Linux. A missed target is reported on the terminal and is not an error.
+// docs/reference/benchmarks.md. It needs Linux. A missed target is reported on the terminal and is not an error.
 //
 // # Method
 //

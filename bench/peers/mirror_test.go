@@ -14,7 +14,7 @@ import (
 	"github.com/runnel-io/runnel/bench/internal/harness"
 )
 
-// "make bench-mirror" runs the benchmarks of mirrors. docs/benchmarks.md describes their method.
+// "make bench-mirror" runs the benchmarks of mirrors. docs/reference/benchmarks.md describes their method.
 var (
 	mirrorProgram  = flag.String("mirror.runnel", "../../bin/runnel", "the program")
 	mirrorJars     = flag.String("mirror.peers", "../../bin/peers", "the directory that install.sh fills; empty leaves MirrorMaker 2 out")

@@ -8,7 +8,7 @@ import (
 )
 
 // commandTable defines every command of the metadata log. The numbers are stored on disk
-// and are never changed or reused; docs/format/numbers.md reserves a range for each
+// and are never changed or reused; docs/internals/formats/numbers.md reserves a range for each
 // service. A command that an earlier release does not know must set minVersion.
 var commandTable = newTable(
 	define(1, (*Machine).init, traits{}),

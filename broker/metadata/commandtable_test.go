@@ -39,7 +39,7 @@ func nameOf(c Command) string { return reflect.TypeOf(c).Elem().Name() }
 
 func TestCommandNumbersArePinned(t *testing.T) {
 	t.Parallel()
-	doc, err := os.ReadFile("../../docs/format/metadata.md")
+	doc, err := os.ReadFile("../../docs/internals/formats/metadata.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestCommandNumbersArePinned(t *testing.T) {
 			continue
 		}
 		if !strings.Contains(string(doc), fmt.Sprintf("\n| %d | %s ", number, name)) {
-			t.Errorf("docs/format/metadata.md does not list %s as command %d", name, number)
+			t.Errorf("docs/internals/formats/metadata.md does not list %s as command %d", name, number)
 		}
 		if isNew := number > lastOfVersion3; isNew != (spec.minVersion > VersionDense) || spec.minVersion > ProgramVersion {
 			t.Errorf("%s has minVersion %d; a new command needs a format version that older binaries reject", name, spec.minVersion)

@@ -10,5 +10,5 @@
 // One goroutine (raftlog's) calls Restore, ApplyBatch and Published. All other
 // methods of Machine may be called by any goroutine; they see what was
 // published. Values that they return are immutable. Formats are drawn in
-// docs/format/metadata.md.
+// docs/internals/formats/metadata.md.
 package metadata

@@ -9,7 +9,7 @@ import (
 )
 
 // What is on disk does not change by accident: the bytes of every command and
-// row, as docs/format/metadata.md draws them. Every command begins with version,
+// row, as docs/internals/formats/metadata.md draws them. Every command begins with version,
 // kind and the stamp 1234.
 func TestCommandsAreWhatTheFormatSays(t *testing.T) {
 	const (

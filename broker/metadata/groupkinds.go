@@ -9,7 +9,7 @@ import (
 )
 
 // KindShards is the kind of the data groups that hold shards. A group's kind selects its
-// state machine and never changes. docs/format/numbers.md lists the kinds.
+// state machine and never changes. docs/internals/formats/numbers.md lists the kinds.
 const KindShards = 0
 
 // maxGroupsOfKind limits AddGroups.Count.

@@ -12,7 +12,7 @@ import (
 )
 
 // This file holds what the metadata keeps so that mistakes can be undone, and undo.go the commands that use it. See
-// docs/design/streams.md#undo.
+// docs/internals/design/streams.md#undo.
 
 // Kept is the part of a stream's settings that lets a deletion or a retention cut be undone.
 type Kept struct {

@@ -13,7 +13,7 @@ import (
 
 type sample struct {
 	command Command
-	want    string // as docs/format/shardlog.md draws it, for term 3 and stamp 300
+	want    string // as docs/internals/formats/shardlog.md draws it, for term 3 and stamp 300
 }
 
 func samples() []sample {

@@ -8,7 +8,7 @@
 //
 // It does not propose anything (package coalesce does), knows no metadata, no
 // hash keys and no quotas, and reads neither clock nor randomness: time comes
-// in the command. Formats are drawn in docs/format/shardlog.md.
+// in the command. Formats are drawn in docs/internals/formats/shardlog.md.
 //
 // One goroutine (raftlog's) calls Restore, ApplyBatch and Published. All other
 // methods of Machine may be called by any goroutine; they see what was

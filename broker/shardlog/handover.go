@@ -14,7 +14,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// These commands move shards between groups (docs/design/streams.md#moving-shards). They need format
+// These commands move shards between groups (docs/internals/design/streams.md#moving-shards). They need format
 // version 6, may be repeated, and respond with each shard's state, which shows whether they had an effect.
 type (
 	// FenceShards makes open shards Moved. Their records and checkpoints in this group no longer change.

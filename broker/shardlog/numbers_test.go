@@ -20,7 +20,7 @@ var releasedNumbers = map[kind]string{
 
 func TestCommandNumbersArePinned(t *testing.T) {
 	t.Parallel()
-	doc, err := os.ReadFile("../../docs/format/shardlog.md")
+	doc, err := os.ReadFile("../../docs/internals/formats/shardlog.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func TestCommandNumbersArePinned(t *testing.T) {
 			t.Errorf("command %d is %q, want %q", number, name, want)
 		}
 		if name != "" && !strings.Contains(string(doc), fmt.Sprintf("\n| %d | %s", number, name)) {
-			t.Errorf("docs/format/shardlog.md does not list %s as command %d", name, number)
+			t.Errorf("docs/internals/formats/shardlog.md does not list %s as command %d", name, number)
 		}
 	}
 }

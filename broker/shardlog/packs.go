@@ -14,7 +14,7 @@ import (
 )
 
 // A pack is one row with the blocks that an entry has for several shards of a stream
-// (docs/design/storage.md#packs). A shard's blocks are therefore not adjacent, and its run lists
+// (docs/internals/design/storage.md#packs). A shard's blocks are therefore not adjacent, and its run lists
 // them. While the run is open the list is in memory, and can be rebuilt from the contents rows of
 // the entries. It is written when the run closes: with its segment, or when the shard begins another.
 

@@ -288,7 +288,7 @@ func TestPacksThatHaltTheGroup(t *testing.T) {
 	}
 }
 
-// TestRowsOfPacks holds the bytes against docs/format/shardlog.md.
+// TestRowsOfPacks holds the bytes against docs/internals/formats/shardlog.md.
 func TestRowsOfPacks(t *testing.T) {
 	indexed := run{First: 7, Segment: SegmentID{Class: 7, Segment: 2}, FirstArrivalMs: 9, Before: 1, Packs: []inPack{{At: 6, End: 3, Records: 2, Offset: 48, Size: 53}, {At: 20, End: 1, Records: 3, Size: 50}}}
 	upgraded := groupState{next: 1, current: [classes]uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}, livedMs: 9}

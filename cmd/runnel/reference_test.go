@@ -40,10 +40,10 @@ func TestEveryCommandHasHelpAndAnExample(t *testing.T) {
 	}
 }
 
-// TestReference compares docs/cli-reference.md with the commands. UPDATE_GOLDEN=1 rewrites the page.
+// TestReference compares docs/reference/commands.md with the commands. UPDATE_GOLDEN=1 rewrites the page.
 func TestReference(t *testing.T) {
 	t.Parallel()
-	file, got := filepath.Join("..", "..", "docs", "cli-reference.md"), reference()
+	file, got := filepath.Join("..", "..", "docs", "reference", "commands.md"), reference()
 	if os.Getenv("UPDATE_GOLDEN") != "" {
 		if err := os.WriteFile(file, []byte(got), 0o600); err != nil {
 			t.Fatal(err)
@@ -54,7 +54,7 @@ func TestReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got != string(want) {
-		t.Error("docs/cli-reference.md is out of date: run make generate and review the difference")
+		t.Error("docs/reference/commands.md is out of date: run make generate and review the difference")
 	}
 }
 
@@ -97,7 +97,7 @@ const referenceIntro = `# CLI reference
 
 This page describes every command and flag, and ` + "`runnel COMMAND --help`" + ` adds examples. A flag's text names its value in
 capitals or lists its choices; any other flag is a switch, such as ` + "`--wait` or `--wait=off`" + `. Flags that several
-commands share are [listed once](#shared-flags). [The command line](cli.md) covers configuration, input formats and exit codes.
+commands share are [listed once](#shared-flags). [The command line](../start/command-line.md) covers configuration, input formats and exit codes.
 
 `
 

@@ -1,4 +1,4 @@
-// The console's figures in docs/benchmarks.md. Run "make bench-console" on an idle machine.
+// The console's figures in docs/reference/benchmarks.md. Run "make bench-console" on an idle machine.
 import { expect, test as base } from "@playwright/test";
 import { RunnelNode } from "./support/node";
 import { recordCalls, replayCalls } from "./support/replay";

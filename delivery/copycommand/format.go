@@ -126,7 +126,7 @@ func (p *optionParser) option() {
 	case "FORMAT", "AS", "GZIP", "BZIP2", "LZOP", "ZSTD", "MANIFEST", "EXPLICIT_IDS",
 		"COMPUPDATE", "STATUPDATE", "ON", "OFF", "TRUE", "FALSE", "PRESET":
 	default:
-		p.fail(fmt.Errorf("the option %.100q is not supported for PostgreSQL; docs/delivery/postgresql.md lists those that are", first.text))
+		p.fail(fmt.Errorf("the option %.100q is not supported for PostgreSQL; docs/services/delivery/postgresql.md lists those that are", first.text))
 	}
 }
 

@@ -1,6 +1,6 @@
 // Package definition says what a delivery stream was asked to do: where its records come
 // from and where they go. The APIs make definitions, the metadata keep them as they are,
-// the engine does what they say. docs/format/delivery.md draws how they are stored.
+// the engine does what they say. docs/internals/formats/delivery.md draws how they are stored.
 //
 // Check refuses every definition that the engine could not carry out. What is not built
 // has no words here: an API that knows such words refuses them itself.

@@ -4,7 +4,7 @@
 // of their keys, and regular expressions backtrack. Queries run inside the node, so every
 // operation is metered (see machine.go), and none can reach the environment, files or input.
 //
-// The parser is gojq's. docs/design/delivery.md says why its evaluator is not used.
+// The parser is gojq's. docs/internals/design/delivery.md says why its evaluator is not used.
 package jq
 
 import (

@@ -14,8 +14,8 @@ replication: 3
 # without access to the cluster (Argo CD, helm template), which skip that check.
 updateStrategy: RollingUpdate
 
-# Queries need the image of deploy/duckdb: see docs/query/limits.md.
-# Python and Node.js functions need the image of deploy/functions: see docs/functions/runtimes.md.
+# Queries need the image of deploy/duckdb: see docs/services/query/limits.md.
+# Python and Node.js functions need the image of deploy/functions: see docs/services/functions/runtimes.md.
 image:
   repository: runnel
   tag: "" # default: the chart's appVersion
@@ -34,7 +34,7 @@ resources:
 # Settings of `runnel server`, named as in runnel.conf. `runnel server --help` lists them.
 settings:
   quotas: "on"
-  # limit-subscriptions: "on" # 2 MiB/s per shard for each anonymous gRPC subscription; see docs/quotas.md
+  # limit-subscriptions: "on" # 2 MiB/s per shard for each anonymous gRPC subscription; see docs/streams/quotas.md
   auth: form
   log-format: json
   # services: all,-sql,-queries # see docs/operations/services.md
@@ -69,7 +69,7 @@ tierTo: ""
 # if deliveryTo is in the same cloud, the two cannot name different Secrets.
 tierCredentials: ""
 
-# Scheduled backups. Setting backup.to creates a CronJob, and requires tls.operator. See docs/backup.md.
+# Scheduled backups. Setting backup.to creates a CronJob, and requires tls.operator. See docs/operations/backup.md.
 backup:
   to: "" # s3://BUCKET/PREFIX?region=NAME&endpoint=URL, or a directory under /backups, where backup.claim is mounted
   claim: "" # name of a PersistentVolumeClaim for the backups

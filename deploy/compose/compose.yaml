@@ -2,7 +2,7 @@
 #
 #   docker build -t runnel --build-arg VERSION="$(git describe --tags --always)" .
 #   docker-compose -f deploy/compose/compose.yaml --profile watch up -d  # the profile adds Prometheus and Grafana
-#   RUNNEL_TRINO=http://trino:8080 docker-compose -f deploy/compose/compose.yaml --profile trino up -d  # see docs/query/trino.md
+#   RUNNEL_TRINO=http://trino:8080 docker-compose -f deploy/compose/compose.yaml --profile trino up -d  # see docs/services/query/trino.md
 #   STORE_SECRET=... docker-compose -f deploy/compose/compose.yaml --env-file deploy/compose/seaweedfs.env --profile seaweedfs up -d
 #
 # All nodes share one machine. In production, use three machines: see docs/operations/deploy.md.

@@ -45,7 +45,7 @@ func TestDocumented(t *testing.T) {
 		}
 		return string(text)
 	}
-	metrics, alerts := read("../../docs/metrics.md")+read("../../docs/backup.md"), read("../prometheus/alerts.yml")
+	metrics, alerts := read("../../docs/reference/metrics.md")+read("../../docs/operations/backup.md"), read("../prometheus/alerts.yml")
 	var used []string
 	for _, b := range boards {
 		text, err := b.render()
@@ -56,7 +56,7 @@ func TestDocumented(t *testing.T) {
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(used, metric.FindAllString(alerts, -1)...)))) {
 		if !strings.Contains(metrics, "`"+strings.TrimSuffix(name, "_bucket")+"`") {
-			t.Errorf("neither docs/metrics.md nor docs/backup.md explains %s", name)
+			t.Errorf("neither docs/reference/metrics.md nor docs/operations/backup.md explains %s", name)
 		}
 	}
 	operations := read("../../docs/operations/troubleshooting.md")

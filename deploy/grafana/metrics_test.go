@@ -21,9 +21,9 @@ var (
 	destination = strings.NewReplacer("_to_s3_", "_to_KIND_", "_to_http_endpoint_", "_to_KIND_")
 )
 
-// documented holds the table of docs/metrics.md to what nodes serve that do all there is to do.
+// documented holds the table of docs/reference/metrics.md to what nodes serve that do all there is to do.
 func documented(ctx context.Context, t *testing.T, admins []string) {
-	text, err := os.ReadFile("../../docs/metrics.md")
+	text, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,13 +42,13 @@ func documented(ctx context.Context, t *testing.T, admins []string) {
 		for _, admin := range admins {
 			for _, name := range served(t, admin) {
 				if !told[name] {
-					t.Fatalf("docs/metrics.md does not tell of %s", name)
+					t.Fatalf("docs/reference/metrics.md does not tell of %s", name)
 				}
 				delete(absent, name)
 			}
 		}
 		if len(absent) > 0 {
-			return fmt.Errorf("docs/metrics.md tells of what no node has: %v", slices.Sorted(maps.Keys(absent)))
+			return fmt.Errorf("docs/reference/metrics.md tells of what no node has: %v", slices.Sorted(maps.Keys(absent)))
 		}
 		return nil
 	})

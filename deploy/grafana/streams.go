@@ -62,7 +62,7 @@ var streams = board{"runnel-streams", "Runnel: streams", []row{
 			[]line{{`sum by (operation) (rate(runnel_aws_requests_total[1m]))`, "{{operation}}"}},
 		},
 		{
-			"Failed requests", units.RequestsPerSecond, "docs/compatibility.md lists the error codes. InternalFailure and ServiceUnavailable are server-side errors: check the cluster dashboard.",
+			"Failed requests", units.RequestsPerSecond, "docs/reference/compatibility.md lists the error codes. InternalFailure and ServiceUnavailable are server-side errors: check the cluster dashboard.",
 			[]line{{`sum by (operation, code) (rate(runnel_aws_requests_total{code!="OK"}[1m]))`, "{{operation}} {{code}}"}},
 		},
 		{

@@ -2,7 +2,7 @@
 python -m grpc_tools.protoc -I proto --python_out=. --grpc_python_out=. proto/runnel/v1/*.proto
 
 Usage: consumer.py ADDRESS[,ADDRESS...] STREAM GROUP
-It prints each record, and shares the stream with all who do so for the group. docs/consumer-groups.md tells the protocol."""
+It prints each record, and shares the stream with all who do so for the group. docs/streams/consumer-groups.md tells the protocol."""
 
 import queue
 import signal
@@ -17,7 +17,7 @@ from runnel.v1 import group_pb2, group_pb2_grpc, record_pb2, record_pb2_grpc
 
 
 def records(block):
-    """Yields position, key and data of a block's records. docs/format/block.md draws it."""
+    """Yields position, key and data of a block's records. docs/internals/formats/block.md draws it."""
     version, form, _, count, first, _, _ = struct.unpack_from("<BBHIQQQ", block.encoded)
     if version != 1 or form == 1:
         raise ValueError(f"a block of version {version} and form {form}")

@@ -1,4 +1,4 @@
--- A script in Redshift's SQL. docs/query/warehouse.md says how it runs on PostgreSQL.
+-- A script in Redshift's SQL. docs/services/query/warehouse.md says how it runs on PostgreSQL.
 DROP SCHEMA IF EXISTS sensor CASCADE;
 CREATE SCHEMA sensor;
 SET search_path = sensor;

@@ -7,7 +7,7 @@ import (
 
 // layers orders the top-level folders from the top down. A package may import its own folder and
 // lower layers, but not another folder of its own layer. Tests may import anything.
-// docs/architecture.md draws the same list.
+// docs/internals/architecture.md draws the same list.
 var layers = [][]string{
 	{"cmd", "deploy", "examples", "test"},
 	{"backup", "bench"},

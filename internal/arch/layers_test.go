@@ -54,9 +54,9 @@ func TestUpwardImportsAreNeeded(t *testing.T) {
 	}
 }
 
-// TestLayersAreDrawn compares layers with the table in docs/architecture.md.
+// TestLayersAreDrawn compares layers with the table in docs/internals/architecture.md.
 func TestLayersAreDrawn(t *testing.T) {
-	text, err := os.ReadFile("../../docs/architecture.md")
+	text, err := os.ReadFile("../../docs/internals/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,6 +69,6 @@ func TestLayersAreDrawn(t *testing.T) {
 		drawn = append(drawn, strings.Split(strings.TrimSpace(names), ", "))
 	}
 	if !slices.EqualFunc(drawn, layers, slices.Equal) {
-		t.Errorf("docs/architecture.md draws\n%v\nbut layers.go has\n%v", drawn, layers)
+		t.Errorf("docs/internals/architecture.md draws\n%v\nbut layers.go has\n%v", drawn, layers)
 	}
 }

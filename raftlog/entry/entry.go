@@ -1,6 +1,6 @@
 // Package entry is the form of a log entry: a command, and rows that the log
 // stores at their final keys. It encodes and checks; it stores nothing and
-// does not know what commands and rows mean. docs/format/log.md draws the form.
+// does not know what commands and rows mean. docs/internals/formats/log.md draws the form.
 package entry
 
 import (

@@ -11,7 +11,7 @@
 // Around both lies what is common: the order of indexes, the watermark (a small
 // file that says how far the log was known to reach, so that a lost tail is
 // noticed), the rule that a write which failed once is never tried again, and what a
-// leader has appended that is not on its disk yet (docs/design/replication.md).
+// leader has appended that is not on its disk yet (docs/internals/design/replication.md).
 //
 // The package knows nothing of state machines but how far they have applied.
 package logstore

@@ -13,7 +13,7 @@ import (
 	"github.com/runnel-io/runnel/storage/key"
 )
 
-// TestDrawn holds the examples in docs/format against what is written.
+// TestDrawn holds the examples in docs/internals/formats against what is written.
 func TestDrawn(t *testing.T) {
 	e := entry.Encode(entry.Entry{Term: 2, Command: []byte("cmd"), Rows: []entry.Row{{Key: []byte("k1"), Value: []byte("value")}}})
 	rows, _ := split(&raft.Log{Index: 5, Term: 2, Data: e.Bytes(), AppendedAt: time.Unix(0, 1000)})
@@ -28,7 +28,7 @@ func TestDrawn(t *testing.T) {
 		},
 		"metadata-log.md": {"tail": (&fileLog{}).tail(1, 5).Data},
 	} {
-		b, err := os.ReadFile("../../docs/format/" + page)
+		b, err := os.ReadFile("../../docs/internals/formats/" + page)
 		if err != nil {
 			t.Fatal(err)
 		}

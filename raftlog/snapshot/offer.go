@@ -36,7 +36,7 @@ type Closer interface {
 	Gone(r storage.Reader, kept []storage.Span, later func(each func(key, value []byte) error) error) ([]storage.Span, error)
 }
 
-// docs/format/snapshot.md draws an offer.
+// docs/internals/formats/snapshot.md draws an offer.
 const (
 	offerVersion  = 1
 	maxOfferBytes = 64 << 10

@@ -13,7 +13,7 @@ import (
 
 var someKept = []storage.Span{{Lo: []byte("a"), Hi: []byte("bc")}, {Lo: []byte("x"), Hi: []byte("y")}}
 
-// The bytes are those of docs/format/snapshot.md.
+// The bytes are those of docs/internals/formats/snapshot.md.
 func TestOffer(t *testing.T) {
 	b := encodeOffer(someKept)
 	if got := hex.EncodeToString(b); got != "01"+"010061"+"02006263"+"010078"+"010079" {

@@ -11,7 +11,7 @@ import (
 	"github.com/runnel-io/runnel/storage/key"
 )
 
-// docs/format/snapshot.md draws the stream.
+// docs/internals/formats/snapshot.md draws the stream.
 const (
 	streamMagic   = "RNLS"
 	streamWhole   = 1 // versions

@@ -9,5 +9,5 @@
 // made anew by the next call. A group that does not take its messages blocks
 // only itself. Servers are named and addressed by their node's id; where a node
 // is, and whether it may call at all, is the business of whoever gives the
-// connections. docs/format/peer.md draws the bytes.
+// connections. docs/internals/formats/peer.md draws the bytes.
 package transport

@@ -128,7 +128,7 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// The bytes are those that docs/format/peer.md draws.
+// The bytes are those that docs/internals/formats/peer.md draws.
 func TestGolden(t *testing.T) {
 	h := raft.RPCHeader{ProtocolVersion: 3, ID: []byte("n1"), Addr: []byte("n1")}
 	q := &raft.AppendEntriesRequest{

@@ -1,5 +1,5 @@
 // Package batchsvc is the service "jobs": Glue's jobs, triggers and workflows, and Data Pipeline, all on the
-// scheduler in package runs. See docs/jobs/overview.md.
+// scheduler in package runs. See docs/services/jobs/overview.md.
 package batchsvc
 
 import (

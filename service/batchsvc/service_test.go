@@ -23,6 +23,6 @@ func TestDocument(t *testing.T) {
 		n := testbroker.Start(t)
 		var page strings.Builder
 		n.Must(awsapi.WriteDocument(&page, "Glue operations for jobs and workflows", newService(n).apis[0]))
-		testenv.Golden(t, "../../docs/glue-jobs-api.md", page.String())
+		testenv.Golden(t, "../../docs/reference/api/glue-jobs.md", page.String())
 	})
 }

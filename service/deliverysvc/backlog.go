@@ -46,7 +46,7 @@ type partitionBacklog struct {
 	blocked map[string]health.Condition // by tableKey; replaced, never modified
 }
 
-// backlogRow is a value in backlogRows; see docs/format/catalog.md.
+// backlogRow is a value in backlogRows; see docs/internals/formats/catalog.md.
 type backlogRow struct {
 	Format int
 	deliveredFile

@@ -10,7 +10,7 @@ import (
 	"github.com/runnel-io/runnel/delivery"
 )
 
-// What only some delivery streams do has the names that docs/metrics.md tells.
+// What only some delivery streams do has the names that docs/reference/metrics.md tells.
 func TestFlowsHaveTheirNames(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	f := &delivery.Flow{Records: 2, Bytes: 10}

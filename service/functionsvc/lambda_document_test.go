@@ -16,5 +16,5 @@ func TestDocument(t *testing.T) {
 	if err := awsapi.WriteDocument(&page, "Lambda operations", (&lambda.API{Mappings: new(mapping.Registry), More: new(async.Events).Operations(lambda.FunctionOf)}).Service()); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Golden(t, "../../docs/functions/api.md", page.String())
+	testenv.Golden(t, "../../docs/reference/api/lambda.md", page.String())
 }

@@ -1,5 +1,5 @@
 // Package functionsvc runs uploaded functions, triggers them from streams, and serves the API of AWS
-// Lambda. See docs/functions/overview.md.
+// Lambda. See docs/services/functions/overview.md.
 package functionsvc
 
 import (

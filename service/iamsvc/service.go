@@ -2,7 +2,7 @@
 //
 // Package auth verifies sessions and evaluates policies; this service gives it the roles. internal/store
 // keeps them, internal/iam serves the IAM API, and internal/sts hands roles to callers and to the
-// resources of other services. docs/roles.md is the manual.
+// resources of other services. docs/services/iam/overview.md is the manual.
 package iamsvc
 
 import (

@@ -19,7 +19,7 @@ const (
 	managedPrefix = "alias/aws/"
 )
 
-// key is stored as JSON; see docs/format/kms.md.
+// key is stored as JSON; see docs/internals/formats/kms.md.
 type key struct {
 	Realm        stream.Realm      `json:"realm"`
 	ID           string            `json:"id"`

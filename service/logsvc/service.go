@@ -1,5 +1,5 @@
 // Package logsvc serves CloudWatch Logs, and stores the logs of the other services' resources.
-// docs/logs.md is its manual.
+// docs/services/cloudwatch/logs.md is its manual.
 package logsvc
 
 import (

@@ -23,7 +23,7 @@ func TestDocument(t *testing.T) {
 	if err := awsapi.WriteDocument(&page, "CloudWatch operations", cloudwatch.Services(nil, nil, nil)[0]); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Golden(t, "../../docs/cloudwatch-api.md", page.String())
+	testenv.Golden(t, "../../docs/reference/api/cloudwatch.md", page.String())
 }
 
 // inspector is a Backend that checks what the API lets through.

@@ -1,5 +1,5 @@
 // Package mirrorsvc copies streams from another Runnel cluster or any Kinesis endpoint, and lets other
-// clusters copy from this one. See docs/design/mirrors.md.
+// clusters copy from this one. See docs/internals/design/mirrors.md.
 //
 // Package rpc stores a mirror in package definition. One node then runs its planner, every node runs the
 // copiers of the shards that it leads, and package status combines what they see. After a promotion,

@@ -8,7 +8,7 @@ import (
 	"github.com/runnel-io/runnel/api/awsapi/shapes"
 )
 
-// parameter is one version of a parameter. It is stored as JSON; see docs/format/parameters.md.
+// parameter is one version of a parameter. It is stored as JSON; see docs/internals/formats/parameters.md.
 type parameter struct {
 	Name        string            `json:"name"`
 	Version     int64             `json:"version"`

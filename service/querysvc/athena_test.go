@@ -19,7 +19,7 @@ func TestDocument(t *testing.T) {
 	if err := awsapi.WriteDocument(&page, "Athena operations", rest); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Golden(t, "../../docs/athena-api.md", page.String())
+	testenv.Golden(t, "../../docs/reference/api/athena.md", page.String())
 }
 
 // SDKs do not send these requests. test/clients covers those that they do.

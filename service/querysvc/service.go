@@ -1,5 +1,5 @@
 // Package querysvc runs SQL queries over the tables of the catalog with DuckDB or Trino, and serves the
-// Athena API. See docs/query/overview.md.
+// Athena API. See docs/services/query/overview.md.
 package querysvc
 
 import (

@@ -1,5 +1,5 @@
 // Package queuesvc serves queues, which deliver a stream's records to competing receivers and track
-// each record until it is acknowledged. See docs/queues.md.
+// each record until it is acknowledged. See docs/streams/queues.md.
 package queuesvc
 
 import (

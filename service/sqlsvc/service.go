@@ -1,5 +1,5 @@
 // Package sqlsvc runs streaming SQL applications, and serves the Kinesis Data Analytics API.
-// See docs/sql/overview.md.
+// See docs/services/sql/overview.md.
 package sqlsvc
 
 import (

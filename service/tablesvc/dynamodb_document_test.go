@@ -14,5 +14,5 @@ func TestDocument(t *testing.T) {
 	if err := awsapi.WriteDocument(&page, "DynamoDB operations", dynamodb.Service(nil)); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Golden(t, "../../docs/dynamodb-api.md", page.String())
+	testenv.Golden(t, "../../docs/reference/api/dynamodb.md", page.String())
 }

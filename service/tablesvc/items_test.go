@@ -59,7 +59,7 @@ func (f *frontend) runBackgroundWork() {
 	f.t.Cleanup(running.Wait)
 }
 
-// awaitNoRows waits until no key of docs/format/tables.md begins with one of the letters.
+// awaitNoRows waits until no key of docs/internals/formats/tables.md begins with one of the letters.
 func (n *testNode) awaitNoRows(letters string) {
 	n.t.Helper()
 	for _, letter := range []byte(letters) {

@@ -1,5 +1,5 @@
 // Package tablesvc serves tables through the DynamoDB API, and sends their changes to streams.
-// See docs/tables.md.
+// See docs/services/tables/overview.md.
 package tablesvc
 
 import (

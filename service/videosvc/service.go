@@ -1,4 +1,4 @@
-// Package videosvc serves Kinesis Video Streams. docs/video/overview.md is its manual.
+// Package videosvc serves Kinesis Video Streams. docs/services/video/overview.md is its manual.
 package videosvc
 
 import (

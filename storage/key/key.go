@@ -1,7 +1,7 @@
 // Package key is the one place that knows how keys in the node's store are
 // made. Keys are ordered bytes: a space byte, then fields whose byte order is
 // their natural order. The package is pure and knows no values; those belong to
-// the rooms that write them. docs/format/keys.md draws every key.
+// the rooms that write them. docs/internals/formats/keys.md draws every key.
 package key
 
 import (

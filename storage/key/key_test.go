@@ -243,7 +243,7 @@ func TestBounds(t *testing.T) {
 	}
 }
 
-// The bytes that docs/format/keys.md draws: they are on disks and may not change.
+// The bytes that docs/internals/formats/keys.md draws: they are on disks and may not change.
 func TestKeyBytes(t *testing.T) {
 	f := fields{group: 0x01020304, class: 5, segment: 6, shard: stream.ShardID{Stream: 7, Index: 8}, number: 9, name: "n"}
 	want := map[string]string{

@@ -19,10 +19,10 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// TestManualCodeCompiles checks that each Go block of docs/go-client.md also appears in this
+// TestManualCodeCompiles checks that each Go block of docs/streams/go-client.md also appears in this
 // file, where the compiler checks it.
 func TestManualCodeCompiles(t *testing.T) {
-	page, err := os.ReadFile("../../docs/go-client.md")
+	page, err := os.ReadFile("../../docs/streams/go-client.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,17 +33,17 @@ func TestManualCodeCompiles(t *testing.T) {
 	normalize := func(code []byte) string { return strings.Join(strings.Fields(string(code)), " ") }
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(page, -1)
 	if len(blocks) == 0 {
-		t.Fatal("docs/go-client.md has no Go blocks")
+		t.Fatal("docs/streams/go-client.md has no Go blocks")
 	}
 	for _, block := range blocks {
 		if !strings.Contains(normalize(source), normalize(block[1])) {
-			t.Errorf("this block of docs/go-client.md is not in manual_test.go:\n%s", block[1])
+			t.Errorf("this block of docs/streams/go-client.md is not in manual_test.go:\n%s", block[1])
 		}
 	}
 }
 
 func TestPromisesNameExistingTests(t *testing.T) {
-	page, err := os.ReadFile("../../docs/client-promises.md")
+	page, err := os.ReadFile("../../test/client/promises.md")
 	must(t, err)
 	declared, declaration := map[string]bool{}, regexp.MustCompile(`(?m)^func (Test\w+)\(`)
 	for _, tree := range []string{"client", "api", "broker", "cmd/runnel", "node", "service", "test/client", "test/release"} {
@@ -60,11 +60,11 @@ func TestPromisesNameExistingTests(t *testing.T) {
 	}
 	names := regexp.MustCompile("`(Test\\w+)`").FindAllSubmatch(page, -1)
 	if len(names) == 0 {
-		t.Fatal("docs/client-promises.md names no test")
+		t.Fatal("test/client/promises.md names no test")
 	}
 	for _, name := range names {
 		if !declared[string(name[1])] {
-			t.Errorf("docs/client-promises.md names %s, which does not exist", name[1])
+			t.Errorf("test/client/promises.md names %s, which does not exist", name[1])
 		}
 	}
 }

@@ -1,4 +1,4 @@
-"""Moves 1 GiB directly to SeaweedFS and through a node with strict auth, each without TLS and with it. See docs/benchmarks.md."""
+"""Moves 1 GiB directly to SeaweedFS and through a node with strict auth, each without TLS and with it. See docs/reference/benchmarks.md."""
 
 import pathlib
 import random

@@ -60,7 +60,7 @@ def rejected(code, text):
 
 def test_every_member_of_the_model_is_declared(user):
     """The reference page is generated from the declarations, and an undeclared member would be ignored silently."""
-    page = (DOCS / f"analytics-v{user.version}-api.md").read_text()
+    page = (DOCS / f"reference/api/analytics-v{user.version}.md").read_text()
     sections = runpy.run_path(DOCS.parent / "test/drift/drift.py")["read_reference"](page)
     assert len(sections) == {1: 20, 2: 22}[user.version]
 
@@ -344,7 +344,7 @@ def test_the_example_in_the_manual(server):
     user = User(server)
     orders, results = user.stream("orders"), user.stream("large-orders")
     user.put(orders, {"item": "jam", "n": 1}, {"item": "tea", "n": 12})
-    [script] = re.findall(r"```python\n(.*?)```", (DOCS / "sql/aws-api.md").read_text(), re.DOTALL)
+    [script] = re.findall(r"```python\n(.*?)```", (DOCS / "services/sql/aws-api.md").read_text(), re.DOTALL)
     before, after = script.split("http://127.0.0.1:4567")
     exec(before + server.endpoint + after, {})  # noqa: S102 (it is our own manual)
     assert user.rows(results, 1) == [("tea", 12)]

@@ -22,8 +22,8 @@ from walkthrough import ROOT, blocks, follow, script
 
 pytestmark = pytest.mark.own_nodes
 
-STARTED = "docs/getting-started.md"
-MIGRATING = "docs/migrating.md"
+STARTED = "docs/start/getting-started.md"
+MIGRATING = "docs/start/migrating.md"
 PROGRAMS = pathlib.Path(os.environ["RUNNEL_AWS_PYTHON"]).parents[1]
 CLICKS = list(range(1, 1001))
 
@@ -125,13 +125,13 @@ def test_postgresql(tmp_path, monkeypatch):
             return run("psql", f"postgresql://{user}:{password}@{address}/{database}", "-Atc", text)
 
         query("postgres", "CREATE DATABASE shop")
-        shell(node, block("docs/delivery/postgresql.md", "CREATE TABLE clicks").replace("127.0.0.1:5432", address))
+        shell(node, block("docs/services/delivery/postgresql.md", "CREATE TABLE clicks").replace("127.0.0.1:5432", address))
         until(lambda: query("shop", "TABLE clicks") == "1|home\n")
 
 
 def test_function(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    install, *prepare, put, show = block("docs/delivery/processing.md", "cat >capitals.json").splitlines()
+    install, *prepare, put, show = block("docs/services/delivery/processing.md", "cat >capitals.json").splitlines()
     start, create = [line for line in prepare if line.startswith("runnel ")]
     assert install.endswith("venv/bin/pip install awslambdaric")
     (tmp_path / "venv").symlink_to(sys.prefix)  # which has it, pinned
@@ -143,7 +143,7 @@ def test_function(tmp_path, monkeypatch):
 
 @needs_duckdb
 def test_queries(tmp_path):
-    page = "docs/query/overview.md"
+    page = "docs/services/query/overview.md"
     text = script(page, end="## Clients") + script(page, start="## Workgroups", end="## Permissions")
     assert "prints 'total 7' " in text and "create-work-group --name strict " in text
     # The page's second example must make a workgroup that rejects DuckDB's dialect.

@@ -20,7 +20,7 @@ import (
 	"github.com/runnel-io/runnel/test/faults/lossyfs"
 )
 
-// Of docs/cli.md.
+// Of docs/start/command-line.md.
 const exitDiskFull = 5
 
 // stopTimeout is twice the time that a node gives itself to stop.

@@ -3,7 +3,7 @@
 // their promises and with a clock how long they were gone: kill -9, frozen
 // processes, partitions of every shape, full, hung and lost disks, rolling
 // restarts. Its tests have the build tag faults; `make cluster` runs them at a
-// small size, `make torture` at full size. docs/reliability.md says
+// small size, `make torture` at full size. docs/reference/reliability.md says
 // what they prove.
 //
 // They need Linux, root, iproute2 and util-linux. The test process moves into

@@ -15,7 +15,7 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
-// exitConfiguration is from docs/cli.md.
+// exitConfiguration is from docs/start/command-line.md.
 const exitConfiguration = 2
 
 // relaunch restarts a node with further flags, which override its usual ones for this run.

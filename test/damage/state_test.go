@@ -20,7 +20,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// The key spaces of docs/format/keys.md.
+// The key spaces of docs/internals/formats/keys.md.
 const (
 	nodeSpace, logSpace, stableSpace, groupSpace, shardSpace, runSpace = 0x01, 0x02, 0x03, 0x04, 0x05, 0x08
 	metadataSpace, blockSpace, kvSpace                                 = 0x09, 0x10, 0x20

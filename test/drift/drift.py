@@ -15,17 +15,17 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-DOCS = Path(__file__).parents[2] / "docs"
+DOCS = Path(__file__).parents[2] / "docs/reference/api"
 REFERENCES = {
-    "kinesis": ["kinesis-api.md", "queues-api.md"],
-    "firehose": ["firehose-api.md"],
-    "kinesisanalytics": ["analytics-v1-api.md"],
-    "kinesisanalyticsv2": ["analytics-v2-api.md"],
-    "athena": ["athena-api.md"],
-    "cloudwatch": ["cloudwatch-api.md"],
-    "dynamodb": ["dynamodb-api.md"],
-    "glue": ["glue-api.md"],
-    "lambda": ["functions/api.md"],
+    "kinesis": ["kinesis.md", "queues.md"],
+    "firehose": ["firehose.md"],
+    "kinesisanalytics": ["analytics-v1.md"],
+    "kinesisanalyticsv2": ["analytics-v2.md"],
+    "athena": ["athena.md"],
+    "cloudwatch": ["cloudwatch.md"],
+    "dynamodb": ["dynamodb.md"],
+    "glue": ["glue.md"],
+    "lambda": ["lambda.md"],
 }
 ITEM = re.compile(r"^- (.*)\n((?:  .*\n)*)", re.MULTILINE)  # a list item and the items below it
 MEMBER = re.compile(r"`(\w+)`(?:\\\*)? \((.*?)\)(?:: .*)?")

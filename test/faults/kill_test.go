@@ -90,7 +90,7 @@ func TestSecondProcess(t *testing.T) {
 	l.verify(t, start(t, bin, dir)) // the lock of a killed process is gone with it
 }
 
-// Of docs/cli.md.
+// Of docs/start/command-line.md.
 const (
 	exitLocked   = 4
 	exitDiskFull = 5

@@ -24,7 +24,7 @@ import (
 
 // startAWSMove starts a stand-in for AWS with the stream "orders", and a site whose nodes have a key with the runbook's policy.
 func startAWSMove(t *testing.T) (origin, target *site, nodeKey accessKey) {
-	page, err := os.ReadFile("../../docs/mirrors/from-aws.md")
+	page, err := os.ReadFile("../../docs/operations/mirrors/from-aws.md")
 	must(t, err)
 	policy := filepath.Join(t.TempDir(), "policy.json")
 	must(t, os.WriteFile(policy, regexp.MustCompile("(?s)```json(.*?)```").FindSubmatch(page)[1], 0o600))

@@ -22,12 +22,12 @@ type runbook struct {
 	pending map[string]string // the scripts that have not run
 }
 
-// openRunbook reads a page of docs/mirrors. replacements are pairs of a text in the page, such as an
+// openRunbook reads a page of docs/operations/mirrors. replacements are pairs of a text in the page, such as an
 // address, and the test's own. The test fails unless each of them occurs, and it follows every section that
 // has commands.
 func openRunbook(t testing.TB, page string, runnel processes.Program, replacements ...string) *runbook {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "mirrors", page))
+	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "operations", "mirrors", page))
 	must(t, err)
 	for pair := range slices.Chunk(replacements, 2) {
 		if !strings.Contains(string(text), pair[0]) {

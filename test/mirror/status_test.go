@@ -12,7 +12,7 @@ import (
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
 
-// The exit codes of docs/cli.md.
+// The exit codes of docs/start/command-line.md.
 const (
 	exitFailed      = 1
 	exitUsage       = 2

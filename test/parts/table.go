@@ -66,7 +66,7 @@ func clientFiles(folders ...string) []string {
 
 // realFiles returns the inputs of the suites in the given folders of test/real.
 func realFiles(folders ...string) []string {
-	files := []string{"test/clients/nodes.py", "test/clients/seaweedfs.py", "docs/query"}
+	files := []string{"test/clients/nodes.py", "test/clients/seaweedfs.py", "docs/services/query"}
 	for _, name := range append([]string{"pytest.sh", "virtualenv.sh", "conftest.py", "lake.py"}, folders...) {
 		files = append(files, "test/real/"+name)
 	}
@@ -177,7 +177,7 @@ var parts = []part{
 	{
 		name: "mirror", about: "mirrors between clusters under kills, partitions and reshards; their runbooks",
 		command:  "test/mirror/install.sh; RUNNEL_FULL=1 .ci/isolated .ci/unskipped go test -tags grpcnotrace,faults -count=1 -timeout 60m -v $PACKAGES",
-		packages: []string{"test/mirror"}, server: everyService, files: append(clientFiles("kcl", "flink"), "docs/mirrors", "bench/peers/npm"),
+		packages: []string{"test/mirror"}, server: everyService, files: append(clientFiles("kcl", "flink"), "docs/operations/mirrors", "bench/peers/npm"),
 	},
 	{
 		name: "growth", about: "three nodes grow to six and shrink again, with boto3, the Kinesis Client Library and services attached",
@@ -222,7 +222,7 @@ var parts = []part{
 	{
 		name: "clients-sdks", about: "the SDKs for Go, JavaScript and Java, libcurl, and consumer libraries",
 		command: "test/clients/run.sh bin/runnel go js libcurl java go-consumers async-kinesis groups", packages: []string{"test/clients"},
-		server: everyService, files: append(clientFiles("js", "libcurl", "java", "goconsumers", "consumers", "groups"), "examples/python", "proto", "docs/migrating.md"),
+		server: everyService, files: append(clientFiles("js", "libcurl", "java", "goconsumers", "consumers", "groups"), "examples/python", "proto", "docs/start/migrating.md"),
 	},
 	{
 		name: "clients-retries", about: "that the retries of four AWS SDKs are stored once while responses are lost and leaders are killed",
@@ -232,12 +232,12 @@ var parts = []part{
 	{
 		name: "clients-tools", about: "Terraform's AWS provider, Flink, the Kinesis Producer Library and pyiceberg",
 		command: "test/clients/run.sh bin/runnel terraform flink iceberg", server: everyService,
-		files: append(clientFiles("terraform", "flink", "iceberg"), "docs/migrating.md"),
+		files: append(clientFiles("terraform", "flink", "iceberg"), "docs/start/migrating.md"),
 	},
 	{
 		name: "clients-kcl", about: "every version of the Kinesis Client Library, and its failover",
 		command: "test/clients/run.sh bin/runnel kcl1 kcl2 kcl3 kcl-python kcl-failover",
-		server:  []string{"table", "metric", "identity"}, files: append(clientFiles("kcl", "walkthrough.py"), "docs/kcl.md"),
+		server:  []string{"table", "metric", "identity"}, files: append(clientFiles("kcl", "walkthrough.py"), "docs/streams/kcl.md"),
 	},
 	{
 		name: "real-libraries", about: "comparisons with jq, Joda, Random Cut Forest and Flink SQL",
@@ -246,7 +246,7 @@ var parts = []part{
 			"test/real/jq", "test/real/joda",
 			"service/sqlsvc/internal/learn", "service/sqlsvc/internal/compare", "service/sqlsvc/internal/expr",
 		},
-		server: []string{"sql"}, files: []string{"test/real/randomcutforest", "test/real/flink", "examples", "docs/sql"},
+		server: []string{"sql"}, files: []string{"test/real/randomcutforest", "test/real/flink", "examples", "docs/services/sql"},
 	},
 	{
 		name: "real-tables", about: "tables compared with Dynoxide; needs Rust",
@@ -289,7 +289,7 @@ var parts = []part{
 
 	{
 		name: "image", about: "the container image, and the Compose cluster with nodes killed and replaced",
-		command: "make test-deploy", server: everyService, files: []string{"Dockerfile", ".dockerignore", "deploy/test.sh", "deploy/compose", "test/demo", "docs/stacks/local.md"},
+		command: "make test-deploy", server: everyService, files: []string{"Dockerfile", ".dockerignore", "deploy/test.sh", "deploy/compose", "test/demo", "docs/services/stacks/local.md"},
 	},
 	{
 		name: "package", about: "the Debian package under systemd; the demo; the binary's use of reflection",

@@ -62,7 +62,7 @@ class Account:
 
 
 def manual(page):
-    return (ROOT / "docs/query" / page).read_text()
+    return (ROOT / "docs/services/query" / page).read_text()
 
 
 def runnel(*arguments):

@@ -15,7 +15,7 @@ import (
 )
 
 // BenchmarkClientRates compares the Go client of the working tree with that of the second release, the
-// baseline in docs/benchmarks.md. Both take turns on one node of the working tree. It then lets two equal producers
+// baseline in docs/reference/benchmarks.md. Both take turns on one node of the working tree. It then lets two equal producers
 // share a throttled shard.
 //
 //	go test -tags grpcnotrace,release -run '^$' -bench ClientRates ./test/release

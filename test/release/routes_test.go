@@ -122,7 +122,8 @@ var (
 )
 
 // references maps the release's API references to their signing names. They are generated from its
-// operation tables, and its own tests keep them complete.
+// operation tables, and its own tests keep them complete. The paths are those of the releases up to 0.3.0;
+// from 0.4.0 on, the pages are in the folder reference/api.
 var references = map[string]string{
 	"analytics-v1-api.md": "kinesisanalytics", "analytics-v2-api.md": "kinesisanalytics", "athena-api.md": "athena",
 	"buckets-api.md": "s3", "cloudwatch-api.md": "monitoring", "dynamodb-api.md": "dynamodb", "firehose-api.md": "firehose",

@@ -215,13 +215,13 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// TestDocument keeps docs/firehose-api.md as the descriptions are.
+// TestDocument keeps docs/reference/api/firehose.md as the descriptions are.
 func TestDocument(t *testing.T) {
 	var page strings.Builder
 	if err := awsapi.WriteDocument(&page, "Firehose operations", Service(&fake{t: t}, config)); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Golden(t, "../../../docs/firehose-api.md", page.String())
+	testenv.Golden(t, "../../../docs/reference/api/firehose.md", page.String())
 }
 
 // TestReadingTheSource checks what right a caller needs who has a stream delivered: no other spelling of

@@ -13,7 +13,7 @@ var (
 	copyCommand = shapes.Structure("CopyCommand",
 		shapes.Required("DataTableName", shapes.Text(1, 512), "TABLE or SCHEMA.TABLE"),
 		shapes.Optional("DataTableColumns", shapes.Text(0, 10240), "comma-separated column names; all columns by default"),
-		shapes.Optional("CopyOptions", shapes.Text(0, 10240), "COPY options; docs/delivery/postgresql.md lists those supported for PostgreSQL"),
+		shapes.Optional("CopyOptions", shapes.Text(0, 10240), "COPY options; docs/services/delivery/postgresql.md lists those supported for PostgreSQL"),
 	)
 )
 

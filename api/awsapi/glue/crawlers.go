@@ -44,7 +44,7 @@ func crawlerDefinition(creating bool) []shape.Member {
 		shapes.Optional("RecrawlPolicy", shapes.Structure("RecrawlPolicy",
 			shapes.Optional("RecrawlBehavior", shapes.Enum(crawler.Everything, crawler.NewFoldersOnly, "CRAWL_EVENT_MODE"), "CRAWL_EVENT_MODE is rejected"),
 		), "what later crawls read"),
-		shapes.Optional("Configuration", text, "JSON; see [crawlers](query/crawlers.md#configuration)"),
+		shapes.Optional("Configuration", text, "JSON; see [crawlers](../../services/query/crawlers.md#configuration)"),
 		shapes.Unsupported("Classifiers", shapes.List(name, 0, 50)),
 		shapes.Optional("LineageConfiguration", shapes.Structure("LineageConfiguration", shapes.Optional("CrawlerLineageSettings", shapes.Enum("DISABLE"), "the default")), "lineage is not supported"),
 		shapes.Optional("LakeFormationConfiguration", shapes.Structure("LakeFormationConfiguration", missing("UseLakeFormationCredentials", shape.Boolean), missing("AccountId", shape.String)),

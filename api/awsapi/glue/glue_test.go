@@ -331,11 +331,11 @@ func TestLists(t *testing.T) {
 	c.refused("GetTables", `{"DatabaseName": "d"}`, "EntityNotFoundException", "d")
 }
 
-// TestDocument keeps docs/glue-api.md as the descriptions are.
+// TestDocument keeps docs/reference/api/glue.md as the descriptions are.
 func TestDocument(t *testing.T) {
 	var page strings.Builder
 	if err := awsapi.WriteDocument(&page, "Glue operations", serviceOn(&shelf{t: t})); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Golden(t, "../../../docs/glue-api.md", page.String())
+	testenv.Golden(t, "../../../docs/reference/api/glue.md", page.String())
 }

@@ -9,11 +9,11 @@ import (
 	"testing"
 )
 
-// TestCompatibilityDocument checks that docs/compatibility.md lists every operation, and that
+// TestCompatibilityDocument checks that docs/reference/compatibility.md lists every operation, and that
 // the tests which it names are there.
 func TestCompatibilityDocument(t *testing.T) {
 	const root = "../../.."
-	text, err := os.ReadFile(filepath.Join(root, "docs", "compatibility.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "reference", "compatibility.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

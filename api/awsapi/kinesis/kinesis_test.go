@@ -266,13 +266,13 @@ func TestMatchersAgree(t *testing.T) {
 	}
 }
 
-// TestDocument checks that docs/kinesis-api.md is what the descriptions say.
+// TestDocument checks that docs/reference/api/kinesis.md is what the descriptions say.
 func TestDocument(t *testing.T) {
 	var page strings.Builder
 	if err := awsapi.WriteDocument(&page, "Kinesis operations", Service(&fake{t: t}, Config{})); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Golden(t, "../../../docs/kinesis-api.md", page.String())
+	testenv.Golden(t, "../../../docs/reference/api/kinesis.md", page.String())
 }
 
 func FuzzRequests(f *testing.F) {

@@ -1,7 +1,7 @@
 // Package attempts remembers where the recent put calls of AWS SDKs stored their records, so that a retry stores
 // only the missing ones. A data group replicates a mark for each attempt with the entry that holds its records, and
-// each node indexes the marks of its replicas in memory. docs/format/shardlog.md draws the marks, and
-// docs/design/streams.md#retries-of-aws-sdks explains the protocol.
+// each node indexes the marks of its replicas in memory. docs/internals/formats/shardlog.md draws the marks, and
+// docs/internals/design/streams.md#retries-of-aws-sdks explains the protocol.
 package attempts
 
 import (

@@ -1,5 +1,5 @@
 // Package contents encodes the rows that list the blocks of a log entry's packs. It is part of
-// shardlog's state machine, and the rows are drawn in docs/format/shardlog.md.
+// shardlog's state machine, and the rows are drawn in docs/internals/formats/shardlog.md.
 package contents
 
 import (

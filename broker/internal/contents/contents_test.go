@@ -55,7 +55,7 @@ func TestMalformedContents(t *testing.T) {
 	}
 }
 
-// TestGoldenRows compares the bytes with docs/format/shardlog.md.
+// TestGoldenRows compares the bytes with docs/internals/formats/shardlog.md.
 func TestGoldenRows(t *testing.T) {
 	id := func(index uint32) stream.ShardID { return stream.ShardID{Stream: 7, Index: index} }
 	contentsRow := func(version byte, blocks int) []byte {

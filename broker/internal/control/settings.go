@@ -49,7 +49,7 @@ func (svc *Service) handleSetting(ctx context.Context, command []byte) (SettingR
 	return svc.applySetting(ctx, command, metadata.AdmissionOf)
 }
 
-// signedOutDocuments begins the names of the documents in docs/format/sessions.md. Their size is bounded.
+// signedOutDocuments begins the names of the documents in docs/internals/formats/sessions.md. Their size is bounded.
 const signedOutDocuments = "console/signed-out/"
 
 // UnreadDocument names the document in which package unread keeps its alarms. Its size is bounded.

@@ -1,5 +1,5 @@
 // Package dedup holds a data group's deduplication window: the last batch that each producer stored in
-// each shard. It is part of shardlog's state machine, and its rows are drawn in docs/format/shardlog.md.
+// each shard. It is part of shardlog's state machine, and its rows are drawn in docs/internals/formats/shardlog.md.
 package dedup
 
 import (

@@ -1,7 +1,7 @@
 package fetch
 
 // This file finds the positions of sequence numbers in shards that have foreign ones. The rules are in
-// docs/design/mirrors.md.
+// docs/internals/design/mirrors.md.
 
 import (
 	"context"

@@ -1,5 +1,5 @@
 // Package handover defines and encodes the arguments of the commands that move a shard between data
-// groups. It is part of shardlog's state machine; see docs/format/shardlog.md.
+// groups. It is part of shardlog's state machine; see docs/internals/formats/shardlog.md.
 package handover
 
 import (

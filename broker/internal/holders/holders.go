@@ -1,5 +1,5 @@
 // Package holders encodes the segment-shard rows, which say what a segment holds. It is part of
-// shardlog's state machine, and the rows are drawn in docs/format/shardlog.md.
+// shardlog's state machine, and the rows are drawn in docs/internals/formats/shardlog.md.
 package holders
 
 import (

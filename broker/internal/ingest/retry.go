@@ -14,7 +14,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// This file keeps the retries of AWS SDKs from storing records twice; see docs/design/streams.md#retries-of-aws-sdks.
+// This file keeps the retries of AWS SDKs from storing records twice; see docs/internals/design/streams.md#retries-of-aws-sdks.
 
 // retryCounters count what this node has done as a leader.
 type retryCounters struct{ avoided, unchecked atomic.Uint64 }

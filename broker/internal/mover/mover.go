@@ -1,5 +1,5 @@
 // Package mover carries out the steps of a shard's move that take place in data groups; see
-// docs/design/streams.md#moving-shards. The control plane calls it on the metadata leader, and records
+// docs/internals/design/streams.md#moving-shards. The control plane calls it on the metadata leader, and records
 // the results. Every step can be repeated, also by a leader that has been deposed.
 package mover
 

@@ -6,7 +6,7 @@
 //	a quarantined replica  is erased and copied, once another one is verified     replicas.go
 //	the node's own state   is rebuilt by its next start                           restart.go
 //
-// Damage stays in a ledger until it is repaired. docs/design/replication.md#repair gives the reasons.
+// Damage stays in a ledger until it is repaired. docs/internals/design/replication.md#repair gives the reasons.
 package repair
 
 import (

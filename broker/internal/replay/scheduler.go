@@ -5,7 +5,7 @@
 // the page cache in the same segment, one of them reads the segment sequentially for all. The Scheduler
 // limits the share of the node that replays get while it also takes writes.
 //
-// The reasons are in docs/design/streams.md#replay.
+// The reasons are in docs/internals/design/streams.md#replay.
 package replay
 
 import (

@@ -1,5 +1,5 @@
 // Package runindex encodes the rows that lead from a shard to its blocks: a group's segments, and the
-// shard's runs in them. It is part of shardlog's state machine; see docs/format/shardlog.md.
+// shard's runs in them. It is part of shardlog's state machine; see docs/internals/formats/shardlog.md.
 package runindex
 
 import (

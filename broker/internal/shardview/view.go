@@ -1,6 +1,6 @@
 // Package shardview shows a shard's records in one data group as readers must see them. Records that a
 // mirror has copied get back the positions and arrival times of their source; all others pass unchanged.
-// See docs/design/mirrors.md.
+// See docs/internals/design/mirrors.md.
 package shardview
 
 import (

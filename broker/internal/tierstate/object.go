@@ -1,6 +1,6 @@
 // Package tierstate is the replicated state of tiered storage: one row for each object of a data
 // group, and the commands that change these rows. It is part of the shardlog state machine.
-// docs/format/tier-state.md draws the bytes.
+// docs/internals/formats/tier-state.md draws the bytes.
 //
 //	Begin -> Uploading -Commit-> Stored -Evict-> Evicted
 //	             |                 |                |

@@ -23,7 +23,7 @@ func sample(state State) Object {
 	return o
 }
 
-// The bytes are those of docs/format/tier-state.md.
+// The bytes are those of docs/internals/formats/tier-state.md.
 func TestGoldenBytes(t *testing.T) {
 	const object = "03 aa000000000000000000000000000000 07 09ac02 00000000000000bb 00 e807 48 05 10 20 63 04 020102"
 	for want, got := range map[string][]byte{

@@ -1,5 +1,5 @@
 // Package undo undoes the deletion of a stream or a cut of its retention, and purges what is kept for that when its
-// period ends or its space is needed. docs/design/streams.md#undo explains the design.
+// period ends or its space is needed. docs/internals/design/streams.md#undo explains the design.
 package undo
 
 import (

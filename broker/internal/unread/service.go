@@ -9,7 +9,7 @@
 //   - before a cap or a nearly full disk removes records early.
 //
 // The leader of each data group compares its own shards, and adds what it finds to a metadata document, from
-// which every node reports the alarms. See docs/format/caps.md.
+// which every node reports the alarms. See docs/internals/formats/caps.md.
 package unread
 
 import (

@@ -1,5 +1,5 @@
 // Package partrows stores the partitions of catalog tables in the key-value store, one row each. It
-// does not interpret the rows. docs/format/catalog.md has the layout.
+// does not interpret the rows. docs/internals/formats/catalog.md has the layout.
 //
 // Each table also has a state row. Every write is conditional on it, so a partition never exists
 // without one, and the state rows list all tables that use space.

@@ -1,4 +1,4 @@
-"""Remembers which objects a job has read. docs/format/bookmarks.md describes the state."""
+"""Remembers which objects a job has read. docs/internals/formats/bookmarks.md describes the state."""
 
 import base64
 import hashlib

@@ -16,7 +16,7 @@ class Unsupported(NotImplementedError):
     """A script uses a part of Glue that this package lacks."""
 
 
-def unsupported(what: str, advice: str = "see docs/jobs/scripts.md") -> Unsupported:
+def unsupported(what: str, advice: str = "see docs/services/jobs/scripts.md") -> Unsupported:
     return Unsupported(f"{what} is not supported by Runnel: {advice}")
 
 

@@ -22,7 +22,7 @@ _USUAL_LAG_MS = 60_000
 
 @dataclass(frozen=True)
 class Offset:
-    """A place in a stream. Spark stores it in checkpoints; docs/query/spark.md shows the format."""
+    """A place in a stream. Spark stores it in checkpoints; docs/services/query/spark.md shows the format."""
 
     incarnation: int
     time_ms: int  # the records after the offset arrived at about this time or later

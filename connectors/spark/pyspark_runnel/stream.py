@@ -2,7 +2,7 @@
 """Kinesis API calls for one stream, in terms of Runnel's positions.
 
 A position orders the records of a shard. Positions increase but have gaps. Spark must know where a batch
-ends before it reads the batch, which the Kinesis API does not say. Runnel's iterators (docs/format/tokens.md)
+ends before it reads the batch, which the Kinesis API does not say. Runnel's iterators (docs/internals/formats/tokens.md)
 and sequence numbers contain the position, so the driver can plan batches without reading their records.
 
 A stream that a mirror has copied may show its source's numbers, which contain no position. Such a stream

@@ -1,7 +1,7 @@
 // Package envelope encrypts the values that services store, with data keys that the key ring wraps.
 //
 // An envelope carries its wrapped data key, so the key ring alone opens it, in a restored cluster
-// too. docs/format/keyring.md describes the format, which needs format version 6.
+// too. docs/internals/formats/keyring.md describes the format, which needs format version 6.
 package envelope
 
 import (

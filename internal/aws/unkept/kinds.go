@@ -10,7 +10,7 @@ import (
 // Kind names a promise. The names are values of the flag --accept-unkept, so they never change.
 type Kind string
 
-// The kinds. docs/operations/unkept.md lists the settings of each.
+// The kinds. docs/services/stacks/unkept.md lists the settings of each.
 const (
 	AlarmMetric      Kind = "alarm-metric"
 	BucketEncryption Kind = "bucket-encryption"

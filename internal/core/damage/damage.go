@@ -1,6 +1,6 @@
 // Package damage connects the store, which finds damaged bytes and can replace them, with the broker,
 // which knows where intact copies are. It also holds the reports that operators see.
-// docs/design/replication.md#repair describes the design.
+// docs/internals/design/replication.md#repair describes the design.
 package damage
 
 import (

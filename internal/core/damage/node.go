@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Small files in a store's directory; see docs/format/repair.md.
+// Small files in a store's directory; see docs/internals/formats/repair.md.
 const (
 	// LedgerFile lists the damage that is not repaired yet.
 	LedgerFile = "damage"

@@ -1,5 +1,5 @@
 // Package filter matches stream records against event patterns, in the syntax that Lambda and
-// EventBridge share. Triggers use a Filter, and subscriptions a Pattern. docs/filters.md lists the operators.
+// EventBridge share. Triggers use a Filter, and subscriptions a Pattern. docs/streams/filters.md lists the operators.
 package filter
 
 import (

@@ -10,7 +10,7 @@ import (
 )
 
 // Batch is a batch that is to be delivered. It is stored beside the checkpoint before
-// anything is sent; docs/format/delivery.md draws it.
+// anything is sent; docs/internals/formats/delivery.md draws it.
 type Batch struct {
 	Version     int // of the configuration
 	First, Last stream.Position

@@ -10,7 +10,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// Field is the number of the field of PutStreamRequest in which nodes forward calls; see docs/format/peer.md.
+// Field is the number of the field of PutStreamRequest in which nodes forward calls; see docs/internals/formats/peer.md.
 const Field = 9
 
 // AppendField appends c as one element of Field. Its records are consecutive in the message, from first on.

@@ -1,6 +1,6 @@
 // Package invocation identifies a put call of an AWS SDK across the SDK's own retries. The identity travels in the
 // put's context: from the API to the broker as an Attempt, and from there to the shards' leaders as a Call.
-// docs/design/streams.md#retries-of-aws-sdks explains the protocol.
+// docs/internals/design/streams.md#retries-of-aws-sdks explains the protocol.
 package invocation
 
 import (

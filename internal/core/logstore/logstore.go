@@ -1,6 +1,6 @@
 // Package logstore names the hidden streams that hold log groups and video streams. The broker keeps them
 // out of the limits of users' streams. Logs have caps of their own, and video is capped like users' streams.
-// See docs/format/logs.md and video.md.
+// See docs/internals/formats/logs.md and video.md.
 package logstore
 
 import (

@@ -1,6 +1,6 @@
 package mirror
 
-// ExportVersion is the version of ExportedRecord. See docs/format/mirror-protocol.md.
+// ExportVersion is the version of ExportedRecord. See docs/internals/formats/mirror-protocol.md.
 const ExportVersion = 1
 
 // ExportedRecord is one line of the file that "runnel mirror reverse" writes and "runnel put --exported" reads.

@@ -1,5 +1,5 @@
 // Package mirror has the types that the broker, the mirror service and its sources share.
-// docs/design/mirrors.md explains how they work together.
+// docs/internals/design/mirrors.md explains how they work together.
 package mirror
 
 import (

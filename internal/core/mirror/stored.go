@@ -8,7 +8,7 @@ import (
 )
 
 // Stored is a copied record in a data group. Its stamps are a prefix of the stored partition key, which
-// docs/format/copies.md draws.
+// docs/internals/formats/copies.md draws.
 type Stored struct {
 	stream.Record
 	// Place has an arrival time that never decreases within the shard. That of a record with a foreign

@@ -1,5 +1,5 @@
 // Package packdict compresses the small blocks of a pack against a dictionary: some plain blocks that come
-// earlier in the same pack. The layout is drawn in docs/format/block.md.
+// earlier in the same pack. The layout is drawn in docs/internals/formats/block.md.
 //
 // A block of one or two records has little to share with itself, but much with its neighbours. The dictionary
 // is ordinary records in the same row, so it needs no lifetime of its own: it is replicated, repaired, backed

@@ -5,7 +5,7 @@
 // nodes start, they exchange descriptions of their parts, and Decide turns these into a Plan.
 //
 // The package is pure; node/internal/assembly carries a Plan out. The JSON of its types is stored
-// and sent to peers, as described in docs/format/parts.md.
+// and sent to peers, as described in docs/internals/formats/parts.md.
 package parts
 
 import (

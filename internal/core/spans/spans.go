@@ -122,7 +122,7 @@ func (h *History) Without(last stream.Position) *History {
 	return h
 }
 
-// Append appends the encoding that docs/format/shardlog.md describes.
+// Append appends the encoding that docs/internals/formats/shardlog.md describes.
 func (h *History) Append(dst []byte) []byte {
 	dst = varint.Append(dst, uint64(h.Moves), uint64(h.Head), uint64(h.DroppedLast), uint64(h.DroppedMs), uint64(len(h.Spans)))
 	for _, s := range h.Spans {

@@ -10,7 +10,7 @@ import (
 
 // An envelope is an object of versionPlain whose records hold the bytes of another object. Older backup
 // clients scan every object that they copy and reject compression, so they are given envelopes.
-// docs/format/backup.md draws the format.
+// docs/internals/formats/backup.md draws the format.
 //
 // A client needs an envelope's Ref before it decides to download it, so the Ref must not depend on the
 // bytes inside. Each record therefore ends in the CRC32C of its block up to there, which gives every

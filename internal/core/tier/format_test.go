@@ -82,7 +82,7 @@ func wantNamed(t *testing.T, err error, code stream.Code) {
 	}
 }
 
-// The example of docs/format/tier.md.
+// The example of docs/internals/formats/tier.md.
 func TestGoldenObject(t *testing.T) {
 	store, ref := uploaded(t, []storedBlock{{3, newBlock(7, 1000, 1, 1), 2}})
 	const want = "2c000000" + "01000000010000000700000000000000e80300000000000002000000000000000100010000006b07dca90eca" +

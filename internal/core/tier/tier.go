@@ -1,5 +1,5 @@
 // Package tier writes and reads the objects of tiered storage. An object holds blocks of one stream,
-// regrouped by shard, and an index. docs/format/tier.md draws the format.
+// regrouped by shard, and an index. docs/internals/formats/tier.md draws the format.
 //
 // The package knows nothing of Raft or segments. The caller chooses what goes into an object, names
 // it, and keeps the Ref that Upload returns.

@@ -23,4 +23,4 @@ func HasOpt() bool {
 }
 
 // ViewRemedy tells an operator what to do if CheckViews fails.
-const ViewRemedy = "on Linux, allow the node user and mount namespaces (docs/functions/runtimes.md); or use $TMPDIR and $LAMBDA_TASK_ROOT in handlers"
+const ViewRemedy = "on Linux, allow the node user and mount namespaces (docs/services/functions/runtimes.md); or use $TMPDIR and $LAMBDA_TASK_ROOT in handlers"

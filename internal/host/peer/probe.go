@@ -21,7 +21,7 @@ const (
 )
 
 // linkService is written by hand because all its messages are google.protobuf.BytesValue, and generated
-// code would become public API. docs/format/peer.md describes it.
+// code would become public API. docs/internals/formats/peer.md describes it.
 var linkService = grpc.ServiceDesc{
 	ServiceName: "runnel.node.v1.LinkService",
 	HandlerType: (*any)(nil),

@@ -4,7 +4,7 @@
 // writes a crawl into the document runs it, for as long as it renews the crawl's lease. Nothing needs to
 // notice that a node is lost: every reader takes a crawl with an expired lease as failed.
 //
-// docs/format/crawlers.md describes the document. service/crawlersvc does the crawling.
+// docs/internals/formats/crawlers.md describes the document. service/crawlersvc does the crawling.
 package crawler
 
 import (

@@ -1,5 +1,5 @@
 // Package loadlog writes to a warehouse's stl_load_commits and stl_load_errors, for COPY statements and for delivery
-// streams. service/internal/warehouse creates the tables; docs/format/warehouse.md describes them.
+// streams. service/internal/warehouse creates the tables; docs/internals/formats/warehouse.md describes them.
 package loadlog
 
 import (

@@ -1,5 +1,5 @@
 // Package frames compresses bytes as a sequence of independent, checksummed frames. The layout is
-// drawn in docs/format/block.md.
+// drawn in docs/internals/formats/block.md.
 //
 // Two encodings can be concatenated, and the result expands to the concatenation of their contents.
 // Every frame states its plain size, so a reader can reject input before it allocates:

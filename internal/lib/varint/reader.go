@@ -1,5 +1,5 @@
 // Package varint encodes and decodes the binary formats of the state machines: sequences of unsigned
-// varints, single bytes and length-prefixed strings, as drawn in docs/format.
+// varints, single bytes and length-prefixed strings, as drawn in docs/internals/formats.
 package varint
 
 import (

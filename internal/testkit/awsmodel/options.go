@@ -1,7 +1,7 @@
 // Package awsmodel is a model of Amazon Kinesis, and of a lease table in DynamoDB, for the tests of mirrors.
 //
 // It follows AWS's API model and documentation, and can use every freedom that they leave. It imports only the
-// standard library, so that it cannot share a mistake with Runnel. docs/mirrors/assumptions.md lists what it
+// standard library, so that it cannot share a mistake with Runnel. docs/reference/mirror-assumptions.md lists what it
 // takes for granted beyond that. It checks no signatures, and has no operations that write records.
 package awsmodel
 

@@ -1,5 +1,5 @@
 // Package eventform encodes the two special forms of an outbox's event: packed and sealed. Both have
-// an empty partition key, which no record can have. docs/format/kv.md describes them.
+// an empty partition key, which no record can have. docs/internals/formats/kv.md describes them.
 package eventform
 
 import (

@@ -9,7 +9,7 @@
 //   - No other group serves the slot.
 //
 // So no move is ever resumed. A mover that finds one unfinished starts an epoch, opens the slot where the
-// table says, and drops the other copies. docs/design/kv-moves.md has the details.
+// table says, and drops the other copies. docs/internals/design/kv-moves.md has the details.
 package mover
 
 import (

@@ -13,7 +13,7 @@ const maxPreallocated = 10_000
 
 var errMalformed = errors.New("malformed data")
 
-// Decoder reads the primitives of docs/format/kv.md.
+// Decoder reads the primitives of docs/internals/formats/kv.md.
 type Decoder struct{ varint.Reader }
 
 func NewDecoder(b []byte) *Decoder { return &Decoder{varint.NewReader(b)} }

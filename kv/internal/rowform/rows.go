@@ -1,4 +1,4 @@
-// Package rowform encodes, reads and checks the rows of key-value groups. docs/format/kv.md draws them.
+// Package rowform encodes, reads and checks the rows of key-value groups. docs/internals/formats/kv.md draws them.
 package rowform
 
 import (

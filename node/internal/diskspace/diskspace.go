@@ -2,7 +2,7 @@
 // so it never sees those that delete a stream or trim expired records. Its node therefore compares sizes
 // with the leader, and has the replica erased and copied again once the leader's data would fit in its place.
 //
-// docs/design/storage.md#full-disks gives the reasons.
+// docs/internals/design/storage.md#full-disks gives the reasons.
 package diskspace
 
 import (

@@ -1,7 +1,7 @@
 // Package signout makes the web console's sessions revocable.
 //
 // A session is a signed token that no node stores. Signing out adds the session's ID to a metadata
-// document of its access key, where it stays until the token has expired. docs/format/sessions.md
+// document of its access key, where it stays until the token has expired. docs/internals/formats/sessions.md
 // describes the token and the document.
 package signout
 

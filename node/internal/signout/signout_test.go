@@ -81,7 +81,7 @@ func (w *world) valid(token string) bool {
 
 func (w *world) stored() string { return string(w.docs[documentPrefix+"ANN"].Value) }
 
-// golden was computed with Python's hmac module, following docs/format/sessions.md.
+// golden was computed with Python's hmac module, following docs/internals/formats/sessions.md.
 const golden = "ABC~1.QU5O.1800043200.UWjgSr2ixrl9LfgsELZ80e0VvOxudbr5dzPCJnbmYzc"
 
 func TestFormats(t *testing.T) {

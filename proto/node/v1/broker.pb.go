@@ -316,7 +316,7 @@ func (x *ReadResponse) GetBlocks() []*ReadBlock {
 
 type ReadBlock struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The block in its stored format (docs/format/block.md).
+	// The block in its stored format (docs/internals/formats/block.md).
 	Block []byte `protobuf:"bytes,1,opt,name=block,proto3" json:"block,omitempty"`
 	// Positions of the first and the last record that the reader gets.
 	First         uint64 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`
@@ -486,7 +486,7 @@ type Greeting struct {
 	Start uint64 `protobuf:"fixed64,5,opt,name=start,proto3" json:"start,omitempty"`
 	// In a response: the leader of the metadata group, if known.
 	Leader string `protobuf:"bytes,6,opt,name=leader,proto3" json:"leader,omitempty"`
-	// In a response to a node without a cluster: JSON, as described in docs/format/parts.md.
+	// In a response to a node without a cluster: JSON, as described in docs/internals/formats/parts.md.
 	Parts         []byte `protobuf:"bytes,7,opt,name=parts,proto3" json:"parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -29,7 +29,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // RaftService carries the Raft messages of all groups between two nodes. The caller
-// sends requests and receives responses on the same stream. docs/format/peer.md
+// sends requests and receives responses on the same stream. docs/internals/formats/peer.md
 // describes the payloads.
 type RaftServiceClient interface {
 	// Control carries messages that must not wait behind entries: heartbeats, votes, TimeoutNow.
@@ -94,7 +94,7 @@ type RaftService_SnapshotClient = grpc.BidiStreamingClient[SnapshotChunk, Snapsh
 // for forward compatibility.
 //
 // RaftService carries the Raft messages of all groups between two nodes. The caller
-// sends requests and receives responses on the same stream. docs/format/peer.md
+// sends requests and receives responses on the same stream. docs/internals/formats/peer.md
 // describes the payloads.
 type RaftServiceServer interface {
 	// Control carries messages that must not wait behind entries: heartbeats, votes, TimeoutNow.

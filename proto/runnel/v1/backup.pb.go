@@ -629,7 +629,7 @@ type ReadRowsRequest struct {
 	From []byte `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
 	// Return only the rows that were added after the segment's last position had this value.
 	AfterPosition uint64 `protobuf:"varint,5,opt,name=after_position,json=afterPosition,proto3" json:"after_position,omitempty"`
-	// List the group's objects instead, one row each; see docs/format/backup.md.
+	// List the group's objects instead, one row each; see docs/internals/formats/backup.md.
 	ListObjects bool `protobuf:"varint,6,opt,name=list_objects,json=listObjects,proto3" json:"list_objects,omitempty"`
 	// Read the object with this key in that list instead. The response's rows field is then
 	// its raw bytes from object_offset: 4 MiB, or the rest if that is less.

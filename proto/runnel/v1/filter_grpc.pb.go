@@ -29,7 +29,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // FilterService manages the filters that the cluster stores: those of registered consumers and of consumer
-// groups. docs/filters.md describes the patterns. Streams have full names. Setting a filter needs format
+// groups. docs/streams/filters.md describes the patterns. Streams have full names. Setting a filter needs format
 // version 7, and is safe to repeat.
 type FilterServiceClient interface {
 	// ListFilters returns a stream's registered consumers with their filters, and what filters have
@@ -86,7 +86,7 @@ func (c *filterServiceClient) SetGroupFilter(ctx context.Context, in *SetGroupFi
 // for forward compatibility.
 //
 // FilterService manages the filters that the cluster stores: those of registered consumers and of consumer
-// groups. docs/filters.md describes the patterns. Streams have full names. Setting a filter needs format
+// groups. docs/streams/filters.md describes the patterns. Streams have full names. Setting a filter needs format
 // version 7, and is safe to repeat.
 type FilterServiceServer interface {
 	// ListFilters returns a stream's registered consumers with their filters, and what filters have

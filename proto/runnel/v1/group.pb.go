@@ -51,7 +51,7 @@ type HeartbeatRequest struct {
 	// How long the member may keep a revoked shard while it sends heartbeats. The session timeout is
 	// the minimum and the default.
 	ReleaseMs uint32 `protobuf:"varint,11,opt,name=release_ms,json=releaseMs,proto3" json:"release_ms,omitempty"`
-	// The pattern with which the member subscribes; see docs/filters.md. The heartbeat that creates the
+	// The pattern with which the member subscribes; see docs/streams/filters.md. The heartbeat that creates the
 	// group stores it, and one with another filter, or none, fails with ERROR_CODE_INVALID_ARGUMENT. An
 	// older server ignores it: check HeartbeatResponse.filtered.
 	Filter        string `protobuf:"bytes,12,opt,name=filter,proto3" json:"filter,omitempty"`

@@ -33,7 +33,7 @@ const (
 //
 // GroupService divides the shards of a stream among the members of a consumer group and stores
 // their checkpoints. A member sends periodic heartbeats, reads the shards leased to it, and
-// checkpoints its progress. docs/consumer-groups.md explains how to write one in any language. Any
+// checkpoints its progress. docs/streams/consumer-groups.md explains how to write one in any language. Any
 // node serves any call.
 type GroupServiceClient interface {
 	// Heartbeat joins a group, renews the membership, or leaves the group. The response lists every
@@ -128,7 +128,7 @@ func (c *groupServiceClient) DeleteGroup(ctx context.Context, in *DeleteGroupReq
 //
 // GroupService divides the shards of a stream among the members of a consumer group and stores
 // their checkpoints. A member sends periodic heartbeats, reads the shards leased to it, and
-// checkpoints its progress. docs/consumer-groups.md explains how to write one in any language. Any
+// checkpoints its progress. docs/streams/consumer-groups.md explains how to write one in any language. Any
 // node serves any call.
 type GroupServiceServer interface {
 	// Heartbeat joins a group, renews the membership, or leaves the group. The response lists every

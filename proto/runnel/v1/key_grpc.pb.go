@@ -31,7 +31,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // KeyService manages the access keys that callers sign requests with. It requires operator access;
-// see docs/security.md. Any node serves any call.
+// see docs/operations/security.md. Any node serves any call.
 type KeyServiceClient interface {
 	// CreateKey creates a key. The response contains its secret, which cannot be retrieved later.
 	CreateKey(ctx context.Context, in *CreateKeyRequest, opts ...grpc.CallOption) (*CreateKeyResponse, error)
@@ -109,7 +109,7 @@ func (c *keyServiceClient) DeleteKey(ctx context.Context, in *DeleteKeyRequest, 
 // for forward compatibility.
 //
 // KeyService manages the access keys that callers sign requests with. It requires operator access;
-// see docs/security.md. Any node serves any call.
+// see docs/operations/security.md. Any node serves any call.
 type KeyServiceServer interface {
 	// CreateKey creates a key. The response contains its secret, which cannot be retrieved later.
 	CreateKey(context.Context, *CreateKeyRequest) (*CreateKeyResponse, error)

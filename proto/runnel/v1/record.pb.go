@@ -629,7 +629,7 @@ type CompressedRecords struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For each record, the sizes in bytes of its partition key and of its data.
 	Sizes []uint32 `protobuf:"varint,1,rep,packed,name=sizes,proto3" json:"sizes,omitempty"`
-	// Each record's key and then its data, in the frames described in docs/format/block.md.
+	// Each record's key and then its data, in the frames described in docs/internals/formats/block.md.
 	Frames        []byte `protobuf:"bytes,2,opt,name=frames,proto3" json:"frames,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -935,7 +935,7 @@ func (x *GetIteratorResponse) GetIterator() string {
 	return ""
 }
 
-// Block holds consecutive records in the encoding described in docs/format/block.md. The reader
+// Block holds consecutive records in the encoding described in docs/internals/formats/block.md. The reader
 // must skip records outside first <= position <= last.
 type Block struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1349,7 +1349,7 @@ type SubscribeStart struct {
 	AcceptCompressed bool `protobuf:"varint,9,opt,name=accept_compressed,json=acceptCompressed,proto3" json:"accept_compressed,omitempty"`
 	// Extends accept_compressed, which covers codecs 1 and 2, to codec 3.
 	AcceptVector bool `protobuf:"varint,10,opt,name=accept_vector,json=acceptVector,proto3" json:"accept_vector,omitempty"`
-	// A pattern of at most 4,096 bytes; see docs/filters.md. The server then sends only the records that
+	// A pattern of at most 4,096 bytes; see docs/streams/filters.md. The server then sends only the records that
 	// match, and advances next past the others. An older server ignores it: check SubscribeStarted.filtered.
 	Filter        string `protobuf:"bytes,11,opt,name=filter,proto3" json:"filter,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -442,7 +442,7 @@ func (x *HashKey) GetLo() uint64 {
 }
 
 // Sequence holds the fields of a sequence number. Within a shard, position determines the order.
-// docs/format describes the 56-digit decimal form.
+// docs/internals/formats describes the 56-digit decimal form.
 type Sequence struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The shard's creation time as encoded in its sequence numbers, in Unix seconds.

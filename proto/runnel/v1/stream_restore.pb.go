@@ -26,7 +26,7 @@ type BeginStreamRestoreRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The full name of the new stream.
 	Stream string `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
-	// The metadata command BeginRestore, of at most 4 MiB; see docs/format/stream-restore.md.
+	// The metadata command BeginRestore, of at most 4 MiB; see docs/internals/formats/stream-restore.md.
 	Definition    []byte `protobuf:"bytes,2,opt,name=definition,proto3" json:"definition,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -149,7 +149,7 @@ type PutBatch struct {
 	// Compressed holds encoded CompressedRecords messages, whose records follow Entries.
 	Compressed  [][]byte
 	ReportCodec bool
-	// Calls names the AWS SDK calls of records that another node forwards; see docs/format/peer.md.
+	// Calls names the AWS SDK calls of records that another node forwards; see docs/internals/formats/peer.md.
 	Calls [][]byte
 
 	keys []byte

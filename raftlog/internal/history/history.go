@@ -1,7 +1,7 @@
 // Package history stores what a replica knows about its group's committed log beyond the entries: how
 // much of it the other replicas have acknowledged, and whether its own copy is in doubt. With that,
 // replicas notice one whose disk has returned to an earlier state.
-// docs/design/storage.md#detecting-a-rolled-back-disk gives the design, and docs/format/log.md the row.
+// docs/internals/design/storage.md#detecting-a-rolled-back-disk gives the design, and docs/internals/formats/log.md the row.
 package history
 
 import (

@@ -1,5 +1,5 @@
 // Package store keeps buckets as directories and objects as plain files. It knows nothing of HTTP or
-// of accounts. docs/format/buckets.md describes the layout.
+// of accounts. docs/internals/formats/buckets.md describes the layout.
 //
 // The files are the only source of truth: a regular file that any program puts below a bucket's
 // directory is an object. A write goes to a temporary file outside the bucket, gets its metadata, is

@@ -1,6 +1,6 @@
 // Package bucketclaim stores the owner and the definition of each bucket in one metadata document.
 // Delivery and the S3 API both use that document, so they cannot disagree about an owner.
-// docs/format/buckets.md describes it.
+// docs/internals/formats/buckets.md describes it.
 package bucketclaim
 
 import (

@@ -1,4 +1,4 @@
-// Package kvdoc keeps versioned JSON documents in the key-value store. See docs/format/query.md.
+// Package kvdoc keeps versioned JSON documents in the key-value store. See docs/internals/formats/query.md.
 // Services keep their resources in package resource, which builds on it, and use it for other rows.
 package kvdoc
 

@@ -1,6 +1,6 @@
 // Package mirrored lets a service keep standby copies of the resources that read a stream, such as queues.
 // The service adds a [Kind] to its Env's [Registry], and runs a resource only while [Hold] allows it.
-// docs/format/standby.md describes what travels between clusters.
+// docs/internals/formats/standby.md describes what travels between clusters.
 package mirrored
 
 import (

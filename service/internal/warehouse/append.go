@@ -22,7 +22,7 @@ var (
 	createTable   = regexp.MustCompile(`(?i)^create\s+table\b`)
 )
 
-// Append is a Glue job's request to add staged rows to a table. docs/format/jobs.md describes its JSON.
+// Append is a Glue job's request to add staged rows to a table. docs/internals/formats/jobs.md describes its JSON.
 type Append struct {
 	Database string `json:"database"` // "" accepts the warehouse's
 	Table    string `json:"table"`    // as SQL

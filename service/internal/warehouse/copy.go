@@ -21,7 +21,7 @@ const logBatch = 100
 
 // statementTerms adapts the loader's advice, which names the settings of a delivery stream.
 var statementTerms = strings.NewReplacer(" in CopyOptions", "", "CopyOptions: ", "", "DataTableColumns", "the column list",
-	"DataTableName: ", "", "docs/delivery/postgresql.md", "docs/query/warehouse.md")
+	"DataTableName: ", "", "docs/services/delivery/postgresql.md", "docs/services/query/warehouse.md")
 
 // load is one COPY.
 type load struct {

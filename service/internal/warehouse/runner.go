@@ -1,5 +1,5 @@
 // Package warehouse runs Redshift scripts on the PostgreSQL servers that the operator names. It knows no API: a
-// service passes in the caller's rights and a Sink. It stores and logs no SQL. See docs/query/warehouse.md.
+// service passes in the caller's rights and a Sink. It stores and logs no SQL. See docs/services/query/warehouse.md.
 package warehouse
 
 import (

@@ -1,4 +1,4 @@
--- Redshift's functions and system tables; see docs/format/warehouse.md. @schema stands for the schema's quoted name.
+-- Redshift's functions and system tables; see docs/internals/formats/warehouse.md. @schema stands for the schema's quoted name.
 -- Users' views and defaults depend on these objects, so a later version may replace them but not drop them.
 
 GRANT USAGE ON SCHEMA @schema TO PUBLIC;

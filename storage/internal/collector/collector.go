@@ -14,7 +14,7 @@
 //  3. The state that the scan saw is durable.
 //  4. Every reader that may see an older state has been closed.
 //
-// docs/design/storage.md#reclaiming-space gives the reasons.
+// docs/internals/design/storage.md#reclaiming-space gives the reasons.
 package collector
 
 import (

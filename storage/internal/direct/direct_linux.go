@@ -21,7 +21,7 @@ const (
 )
 
 // Wrap has logs and tables on the machine's own file system written past
-// the kernel's page cache (docs/design/storage.md#direct-writes).
+// the kernel's page cache (docs/internals/design/storage.md#direct-writes).
 func Wrap(fs vfs.FS) vfs.FS {
 	if fs != vfs.Default {
 		return fs

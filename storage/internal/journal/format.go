@@ -3,7 +3,7 @@
 // A journal is a sequence of consecutively numbered files. Each commit appends one record: the
 // values, which readers later address by file and offset, and an opaque batch, which Recover hands
 // back after a crash. The package knows neither keys nor which values are still needed.
-// docs/format/journal.md draws the bytes.
+// docs/internals/formats/journal.md draws the bytes.
 package journal
 
 import (

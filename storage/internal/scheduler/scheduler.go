@@ -20,7 +20,7 @@ const (
 
 // Scheduler decides when Pebble may compact. Key-value rows arrive in no order, so each flush overlaps
 // all earlier ones, and merging several flushes at once writes far less than merging each
-// (docs/design/storage.md#compactions). Unlike Pebble's own scheduler, it can also be paused,
+// (docs/internals/design/storage.md#compactions). Unlike Pebble's own scheduler, it can also be paused,
 // and it has no ticker that wakes an idle node.
 //
 // Pebble calls it with its mutex held, so those methods only wake the goroutine that grants.

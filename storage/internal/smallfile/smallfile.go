@@ -1,5 +1,5 @@
 // Package smallfile reads and writes the checksummed files that stand beside Pebble's.
-// docs/format/files.md draws them.
+// docs/internals/formats/files.md draws them.
 package smallfile
 
 import (

@@ -3,7 +3,7 @@
 // A row refers to its value by file number and offset. That address never
 // changes: a journal file that is mostly dead is replaced by a value file with
 // the same number, whose offset map translates the original offsets.
-// docs/format/values.md describes the bytes.
+// docs/internals/formats/values.md describes the bytes.
 package values
 
 import (

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// goldenFile is the example of docs/format/values.md.
+// goldenFile is the example of docs/internals/formats/values.md.
 const goldenFile = "636465 6869  02000000 03000000 07000000 02000000  02000000 07000000 524e4c5601000000 c1ee2746"
 
 func unhex(s string) []byte {

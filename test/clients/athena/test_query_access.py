@@ -34,7 +34,7 @@ def owner():
 
 
 def test_the_policy_in_the_manual(owner):
-    [policy] = [json.loads(text) for language, text in blocks("docs/query/overview.md") if language == "json"]
+    [policy] = [json.loads(text) for language, text in blocks("docs/services/query/overview.md") if language == "json"]
     user = new_analyst(owner.node, *policy["Statement"])
     assert user.result(user.run(TOTALS, "shop")) == TOTAL_ROWS
     assert "glue:DeleteTable" in user.failure("DROP TABLE orders", "shop")

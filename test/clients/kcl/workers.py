@@ -24,8 +24,8 @@ JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m"]
 
 
 def daemon_properties(endpoint, application, mode, events):
-    """Returns the properties in docs/kcl.md, with this test's names and shorter timers."""
-    [documented] = [text for language, text in blocks("docs/kcl.md") if language == "properties"]
+    """Returns the properties in docs/streams/kcl.md, with this test's names and shorter timers."""
+    [documented] = [text for language, text in blocks("docs/streams/kcl.md") if language == "properties"]
     # Without these lines, the daemon would call AWS and the EC2 metadata address.
     for name in ("kinesisEndpoint", "dynamoDBEndpoint", "cloudWatchClient.endpointOverride"):
         assert f"{name} = http://127.0.0.1:4567" in documented.splitlines()

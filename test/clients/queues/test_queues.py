@@ -242,7 +242,7 @@ def test_competing_receivers_on_three_nodes():
 
 
 def test_example_in_the_manual(single, capsys, tmp_path):
-    [example] = [text for language, text in blocks("docs/queues.md") if language == "python"]
+    [example] = [text for language, text in blocks("docs/streams/queues.md") if language == "python"]
     (path := tmp_path / "example.py").write_text(example.replace("http://127.0.0.1:4567", single.endpoint))
     runpy.run_path(path)
     assert capsys.readouterr().out == "order 1\n"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Terraform's AWS provider against the node at RUNNEL_ENDPOINTS, driven by OpenTofu: what was applied must
-# need no change when it is planned again. First the .tf files, then the snippet in docs/migrating.md.
+# need no change when it is planned again. First the .tf files, then the snippet in docs/start/migrating.md.
 # Usage: run.sh <folder with bin/tofu and plugins/>
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -32,8 +32,8 @@ tofu destroy -no-color -auto-approve >destroy.log 2>&1 || { cat destroy.log; exi
 
 rm analytics.tf delivery.tf queries.tf storage.tf
 # shellcheck disable=SC2016 # the backticks are Markdown's
-sed -n '/^```terraform$/,/^```$/{/^```/!p;}' "$here/../../../docs/migrating.md" | sed "s|http://127.0.0.1:4567|$TF_VAR_endpoint|" >main.tf
-grep -qF "$TF_VAR_endpoint" main.tf || { echo "terraform: docs/migrating.md has no snippet with the address of a node" >&2; exit 1; }
-apply "the snippet in docs/migrating.md"
+sed -n '/^```terraform$/,/^```$/{/^```/!p;}' "$here/../../../docs/start/migrating.md" | sed "s|http://127.0.0.1:4567|$TF_VAR_endpoint|" >main.tf
+grep -qF "$TF_VAR_endpoint" main.tf || { echo "terraform: docs/start/migrating.md has no snippet with the address of a node" >&2; exit 1; }
+apply "the snippet in docs/start/migrating.md"
 [ "$(tofu state list)" = aws_kinesis_stream.payments ]
 echo "terraform: every second plan was empty"

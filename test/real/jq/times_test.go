@@ -16,7 +16,7 @@ func pair(a, b any) string {
 }
 
 // timeText returns a text and a strptime format that often match. It leaves out the differences
-// that docs/format/jq.md lists.
+// that docs/reference/jq.md lists.
 func (g *generator) timeText() string {
 	if g.IntN(4) == 0 {
 		return g.usualTimeText()

@@ -1,4 +1,4 @@
-"""A Spark session with the settings of docs/query/spark.md. Spark finds the installed data source by itself."""
+"""A Spark session with the settings of docs/services/query/spark.md. Spark finds the installed data source by itself."""
 
 import pytest
 from etl import Site

@@ -1,4 +1,4 @@
-"""The recipe of docs/query/superset.md, through the API that Superset's pages call."""
+"""The recipe of docs/services/query/superset.md, through the API that Superset's pages call."""
 
 import collections
 import datetime

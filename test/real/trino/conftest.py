@@ -1,4 +1,4 @@
-"""A Trino server, both as Runnel's engine and with the catalog of docs/query/trino.md. TRINO_URL names one that is already running."""
+"""A Trino server, both as Runnel's engine and with the catalog of docs/services/query/trino.md. TRINO_URL names one that is already running."""
 
 import os
 import uuid

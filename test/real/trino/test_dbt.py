@@ -1,4 +1,4 @@
-"""dbt-athena builds test/real/dbt/project with the profile of docs/query/dbt.md."""
+"""dbt-athena builds test/real/dbt/project with the profile of docs/services/query/dbt.md."""
 
 import json
 import os

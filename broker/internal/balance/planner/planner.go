@@ -3,7 +3,7 @@
 //
 // The controller makes the numbers of replicas and leaders proportional to the nodes' weights. The
 // planner starts from the layout that the controller will reach, and makes only moves that the
-// controller has no reason to reverse. docs/design/balancing.md explains the rules.
+// controller has no reason to reverse. docs/internals/design/balancing.md explains the rules.
 package planner
 
 import (

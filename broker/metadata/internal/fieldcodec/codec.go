@@ -1,5 +1,5 @@
 // Package fieldcodec encodes and decodes the field types of the metadata's commands and rows. Each method
-// is named for its type in docs/format/metadata.md.
+// is named for its type in docs/internals/formats/metadata.md.
 package fieldcodec
 
 import (

@@ -117,7 +117,7 @@ func pace(bytesPerSecond int64) func(ctx context.Context, bytes int) error {
 // objectsWarning returns a warning about the objects that a backup of the cluster leaves out, or ""
 // if the cluster serves no buckets. It also warns if the backup itself is in a bucket.
 func objectsWarning(ctx context.Context, c *client.Client, to backup.Place) string {
-	const advice = `separately, for example with "tar --xattrs --format=posix"; see docs/backup.md.`
+	const advice = `separately, for example with "tar --xattrs --format=posix"; see docs/operations/backup.md.`
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	storage, err := runnelv1.NewBucketServiceClient(c.ReadConn()).DescribeBucketStorage(ctx, &runnelv1.DescribeBucketStorageRequest{})

@@ -1,5 +1,5 @@
 // Package bundle reads, writes and installs a node's bundle: a tar file with the node's configuration,
-// certificates and secrets. docs/format/bundle.md describes the format.
+// certificates and secrets. docs/internals/formats/bundle.md describes the format.
 package bundle
 
 import (

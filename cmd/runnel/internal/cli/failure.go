@@ -7,7 +7,7 @@ import (
 	"fmt"
 )
 
-// The exit codes, as docs/cli.md lists them.
+// The exit codes, as docs/start/command-line.md lists them.
 const (
 	ExitOK          = 0
 	ExitFailed      = 1 // what no other code says

@@ -92,7 +92,7 @@ groups:
         annotations:
           summary: "The {{ $labels.setting }} certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. New connections will then fail."
 
-      - alert: RunnelBackupOld # requires the backup job to export this metric; see docs/backup.md
+      - alert: RunnelBackupOld # requires the backup job to export this metric; see docs/operations/backup.md
         expr: |
           time() - max(runnel_backup_last_success_timestamp_seconds
             or kube_cronjob_status_last_successful_time{cronjob=~".*runnel.*-backup"}) > 2 * 86400

@@ -28,7 +28,7 @@ func storageFindings(storage *runnelv1.DescribeBucketStorageResponse, nodes int)
 	var f findings
 	if storage.GetDirectory() != "" && !storage.GetUnshared() && nodes > 1 {
 		f.Add(check, Warn, "the cluster's buckets are in one directory, "+storage.GetDirectory()+", which Runnel neither replicates nor backs up; delivered direct puts have no other copy",
-			"use a replicated object store with --delivery-to s3://… and --serve-buckets (docs/buckets.md), unless that directory is replicated itself")
+			"use a replicated object store with --delivery-to s3://… and --serve-buckets (docs/services/buckets/overview.md), unless that directory is replicated itself")
 	}
 	var supported []string
 	for _, feature := range storage.GetFeatures() {
@@ -36,7 +36,7 @@ func storageFindings(storage *runnelv1.DescribeBucketStorageResponse, nodes int)
 			supported = append(supported, feature.GetName())
 			continue
 		}
-		f.Add(check, Warn, "the object store lacks "+feature.GetName()+": "+feature.GetLacking(), "enable it in the store if you need it; see docs/buckets.md")
+		f.Add(check, Warn, "the object store lacks "+feature.GetName()+": "+feature.GetLacking(), "enable it in the store if you need it; see docs/services/buckets/overview.md")
 	}
 	switch {
 	case storage.GetFailure() != "":

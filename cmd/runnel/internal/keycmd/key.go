@@ -26,7 +26,7 @@ func New(std cli.Stdio) *cobra.Command {
 		Long: `Create, list, rotate, disable and delete access keys.
 
 With --auth strict, a node accepts only requests signed with one of these keys. Keys are replicated to all nodes of
-the cluster. These commands require operator access: run them on a node's machine, or see docs/security.md for
+the cluster. These commands require operator access: run them on a node's machine, or see docs/operations/security.md for
 remote access.`,
 		Example: `  runnel key create --user billing
   runnel key list

@@ -1,5 +1,5 @@
 // Package scrape reads the metrics that nodes serve at their admin addresses, for
-// programs that look at a cluster from outside. docs/metrics.md says what they mean.
+// programs that look at a cluster from outside. docs/reference/metrics.md says what they mean.
 package scrape
 
 import (

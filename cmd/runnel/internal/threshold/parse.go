@@ -5,7 +5,7 @@
 //	list      = threshold { "," threshold }
 //	threshold = metric ( "<" | "<=" | ">" | ">=" ) number [ unit ]
 //
-// with optional white space between the parts. docs/load-testing.md lists the metrics.
+// with optional white space between the parts. docs/streams/load-testing.md lists the metrics.
 package threshold
 
 import (

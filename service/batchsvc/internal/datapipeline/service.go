@@ -1,5 +1,5 @@
 // Package datapipeline serves AWS Data Pipeline. It stores pipelines, and submits their activities to package runs when
-// they are due. See docs/jobs/data-pipeline.md, and docs/format/pipelines.md for the rows.
+// they are due. See docs/services/jobs/data-pipeline.md, and docs/internals/formats/pipelines.md for the rows.
 package datapipeline
 
 import (

@@ -1,7 +1,7 @@
 // Package launch runs the program of a batch job on this node: a Python script, spark-submit or a shell.
 // Programs are callers' code, so the rules of uploaded functions decide who may choose them, and they are
 // confined in the functions' process pool. Code in a bucket runs only if its checksum was pinned.
-// See docs/jobs/setup.md.
+// See docs/services/jobs/setup.md.
 package launch
 
 import (

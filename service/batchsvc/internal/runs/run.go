@@ -2,7 +2,7 @@
 //
 // Any node with capacity claims a waiting run and renews a lease while it executes it, so a change of
 // leader interrupts nothing. The owner of the partition fails the attempts whose leases have expired, and
-// calls the drivers, which submit further runs. docs/format/jobs.md describes the rows.
+// calls the drivers, which submit further runs. docs/internals/formats/jobs.md describes the rows.
 package runs
 
 import (

@@ -2,7 +2,7 @@
 //
 // A workflow's row holds its triggers, so that one conditional write keeps the graph free of cycles. The
 // triggers outside workflows form a workflow without a name. A run copies the triggers, and stores each
-// step before it starts the step's job or crawl. docs/format/workflows.md describes the rows.
+// step before it starts the step's job or crawl. docs/internals/formats/workflows.md describes the rows.
 package workflows
 
 //go:generate go run github.com/runnel-io/runnel/api/awsapi/shapes/shapegen glue CreateTrigger GetTrigger GetTriggers ListTriggers BatchGetTriggers UpdateTrigger DeleteTrigger StartTrigger StopTrigger CreateWorkflow GetWorkflow ListWorkflows BatchGetWorkflows UpdateWorkflow DeleteWorkflow StartWorkflowRun GetWorkflowRun GetWorkflowRuns StopWorkflowRun ResumeWorkflowRun GetWorkflowRunProperties PutWorkflowRunProperties -EventBatchingCondition -SecurityConfiguration

@@ -2,7 +2,7 @@ package s3api
 
 import "net/http"
 
-// operations returns the table from which requests are routed and docs/buckets-api.md is generated.
+// operations returns the table from which requests are routed and docs/reference/api/buckets.md is generated.
 func operations() []operation {
 	const (
 		bucket  = " /{Bucket}"

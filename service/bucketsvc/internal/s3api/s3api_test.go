@@ -20,14 +20,14 @@ import (
 )
 
 func TestDocument(t *testing.T) {
-	const path = "../../../../docs/buckets-api.md"
+	const path = "../../../../docs/reference/api/buckets.md"
 	doc := []byte(`# S3 API reference
 
-This page is generated from the operation table in the code, and a test keeps it current. [Buckets](buckets.md) is the manual.
+This page is generated from the operation table in the code, and a test keeps it current. [Buckets](../../services/buckets/overview.md) is the manual.
 
 Every operation accepts the headers of signatures and checksums, and the expected bucket owner. Any other operation, query
 parameter or x-amz- header that is not listed here gets 501 NotImplemented. The three operations under /v20180820 belong
-to S3 Control. The manual says [what each setting does](buckets.md#settings).
+to S3 Control. The manual says [what each setting does](../../services/buckets/overview.md#settings).
 
 | Operation | Route | Policy action | Audited | Query parameters | x-amz- headers |
 |---|---|---|---|---|---|

@@ -1,5 +1,5 @@
 // Package s3store keeps the buckets of the S3 API in an existing S3 object store. Each is a real bucket
-// there, or a folder of one real bucket. docs/format/buckets.md describes what the package adds to the store.
+// there, or a folder of one real bucket. docs/internals/formats/buckets.md describes what the package adds to the store.
 //
 // Every request is made with the node's credentials, which may also reach tiered records and backups. So no
 // client's request is forwarded. Each is built anew from checked values, and three rules keep it in its bucket:

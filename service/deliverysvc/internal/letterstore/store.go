@@ -3,7 +3,7 @@
 //
 // An object is a head row and compressed parts. The transaction that writes the head also updates the
 // counters, so an object is visible and counted as a whole or not at all. All rows are in one
-// partition, which lets that transaction cover the account's counter too. docs/format/delivery.md
+// partition, which lets that transaction cover the account's counter too. docs/internals/formats/delivery.md
 // describes the rows, which need format version 7.
 package letterstore
 

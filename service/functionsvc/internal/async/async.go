@@ -5,7 +5,7 @@
 //
 // A function has a queue while it has events, and one node works on each queue. Every change of an
 // event is conditional on its row, so two nodes that overlap can repeat an invocation but cannot
-// corrupt the queue. See docs/format/events.md.
+// corrupt the queue. See docs/internals/formats/events.md.
 package async
 
 import (

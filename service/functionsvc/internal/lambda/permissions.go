@@ -17,7 +17,7 @@ func (a *API) permissions() []awsapi.Operation {
 	id := members{shapes.Required("StatementId", matching(1, 100, `[a-zA-Z0-9_.-]+`), "")}
 	return []awsapi.Operation{{
 		Name: "AddPermission", Route: "POST " + path, Status: http.StatusCreated, Handle: named(a.addPermission),
-		Doc: "Adds a statement to the [policy](permissions.md#function-policies) of a function, a version or an alias.",
+		Doc: "Adds a statement to the [policy](../../services/functions/permissions.md#function-policies) of a function, a version or an alias.",
 		Input: structure("AddPermissionRequest", qualified, id, revision, members{
 			shapes.Required("Action", matching(1, 128, `lambda:[*]|lambda:[a-zA-Z]+|[*]`), ""),
 			shapes.Required("Principal", matching(1, 2048, `[*]|\d{12}|arn:\S+|[a-z0-9.-]+\.amazon(aws)?\.com`), "a service, an account, the ARN of a user or role, or `*`"),

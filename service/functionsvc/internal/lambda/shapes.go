@@ -41,9 +41,9 @@ var (
 
 	// Package control checks the limits, so that gRPC has the same.
 	settings = slices.Concat(members{
-		{Name: "Runtime", Shape: anyText, Doc: "see [runtimes](runtimes.md)"},
+		{Name: "Runtime", Shape: anyText, Doc: "see [runtimes](../../services/functions/runtimes.md)"},
 		{Name: "Handler", Shape: anyText},
-		{Name: "Role", Shape: shapes.Text(0, 2048), Doc: "the [execution role](permissions.md#execution-roles)"},
+		{Name: "Role", Shape: shapes.Text(0, 2048), Doc: "the [execution role](../../services/functions/permissions.md#execution-roles)"},
 		description[0],
 		{Name: "Timeout", Shape: integer, Doc: "1 to 900 seconds; default 3"},
 		{Name: "MemorySize", Shape: integer, Doc: "128 to 10,240 MiB; default 128"},

@@ -2,7 +2,7 @@
 // their Lambda operations. Package poller runs them.
 //
 // A mapping's definition is in the key-value store, and its progress is a consumer group of the
-// stream. See docs/format/mappings.md.
+// stream. See docs/internals/formats/mappings.md.
 package mapping
 
 import (

@@ -1,5 +1,5 @@
 // Package store keeps the definitions and the code of functions in the key-value store. See
-// docs/format/functions.md.
+// docs/internals/formats/functions.md.
 package store
 
 import (

@@ -1,5 +1,5 @@
 // Package store keeps roles, managed policies and identity providers in the key-value store, and a copy
-// of them in the memory of each strict node. docs/format/roles.md describes the rows.
+// of them in the memory of each strict node. docs/internals/formats/roles.md describes the rows.
 package store
 
 import (

@@ -70,7 +70,7 @@ func (s *Statement) Copy() (*Copy, error) {
 			return nil, fmt.Errorf("COPY does not support %s; it loads CSV, delimited text and JSON, optionally with GZIP, BZIP2 or ZSTD", strings.ToUpper(option))
 		default:
 			if k := s.token(i).kind; k != kindWord && k != kindNumber {
-				return nil, errors.New("COPY has a text or symbol that belongs to no supported option; docs/query/warehouse.md lists the options")
+				return nil, errors.New("COPY has a text or symbol that belongs to no supported option; docs/services/query/warehouse.md lists the options")
 			}
 			format = append(format, s.text(i))
 		}

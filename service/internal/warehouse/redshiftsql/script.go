@@ -1,6 +1,6 @@
 // Package redshiftsql splits Redshift scripts into statements and translates them for PostgreSQL.
 //
-// It has no grammar. It edits the tokens of the constructs that docs/query/warehouse.md lists, and keeps all other
+// It has no grammar. It edits the tokens of the constructs that docs/services/query/warehouse.md lists, and keeps all other
 // text as it is. Its errors quote no string, because a string may hold credentials.
 package redshiftsql
 

@@ -2,7 +2,7 @@
 // and the events of each group in a hidden stream with one shard. It checks no permissions.
 //
 // Storing events writes no row. Events are appended in the order of their arrival, and a node that searches
-// a group builds an index of it in memory. docs/format/logs.md describes the rows and records.
+// a group builds an index of it in memory. docs/internals/formats/logs.md describes the rows and records.
 package store
 
 import (

@@ -86,7 +86,7 @@ type State struct {
 	SinceMs int64  `json:"sinceMs"`
 }
 
-// Alarm is stored as JSON; see docs/format/cloudwatch.md.
+// Alarm is stored as JSON; see docs/internals/formats/cloudwatch.md.
 type Alarm struct {
 	Config
 

@@ -23,7 +23,7 @@ func queryShape() *shape.Shape {
 			shapes.Required("Stat", shortName, strings.Join(series.Statistics, ", ")),
 			unitMember,
 		), "a statistic of a metric"),
-		shapes.Optional("Expression", shapes.Text(1, 2048), "[metric math](metric-math.md), instead of MetricStat"),
+		shapes.Optional("Expression", shapes.Text(1, 2048), "[metric math](../metric-math.md), instead of MetricStat"),
 		shapes.Optional("Label", shapes.Text(0, 2048), "returned as it is; the default is the metric's name, or the Id"),
 		shapes.Optional("ReturnData", boolean, "false omits the result"),
 		shapes.Optional("Period", positive, "of an Expression; the default is that of its metrics"),

@@ -1,4 +1,4 @@
-// Package emf reads log events in CloudWatch's embedded metric format. docs/embedded-metrics.md has the rules.
+// Package emf reads log events in CloudWatch's embedded metric format. docs/services/cloudwatch/embedded-metrics.md has the rules.
 package emf
 
 import (

@@ -2,7 +2,7 @@
 //
 // The queries of a request compile to a graph of Series. Arrays exist only during compilation, because
 // their lengths follow from the text. Every error, and the cost of an evaluation, is therefore known before
-// any metric is read. docs/metric-math.md has the rules.
+// any metric is read. docs/reference/metric-math.md has the rules.
 package metricmath
 
 import (

@@ -51,7 +51,7 @@ type Chunk struct {
 	Data []byte `json:"data"` // an encoded Minutes, which is replaced and never modified
 }
 
-// Minutes is the content of a chunk. docs/format/cloudwatch.md describes its encoding.
+// Minutes is the content of a chunk. docs/internals/formats/cloudwatch.md describes its encoding.
 type Minutes struct {
 	Unit  string
 	Stats [HourMinutes]Stats

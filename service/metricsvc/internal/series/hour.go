@@ -18,7 +18,7 @@ func (t *Table) Revisions() map[int64]int64 {
 	return revisions
 }
 
-// EncodeHour returns the chunks of an hour in the form that docs/format/cloudwatch.md describes.
+// EncodeHour returns the chunks of an hour in the form that docs/internals/formats/cloudwatch.md describes.
 func (t *Table) EncodeHour(hour int64) []byte {
 	var entries []Entry
 	for e := range t.each {

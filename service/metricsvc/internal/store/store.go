@@ -1,4 +1,4 @@
-// Package store keeps the metrics that users put in the key-value store. docs/format/cloudwatch.md
+// Package store keeps the metrics that users put in the key-value store. docs/internals/formats/cloudwatch.md
 // describes the rows.
 package store
 

@@ -7,7 +7,7 @@ import (
 )
 
 // assumption is something that a mirror relies on, and that a sample of a shard can contradict.
-// docs/mirrors/assumptions.md has the evidence for each.
+// docs/reference/mirror-assumptions.md has the evidence for each.
 type assumption struct {
 	name     string
 	holds    string

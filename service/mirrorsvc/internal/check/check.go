@@ -1,5 +1,5 @@
 // Package check finds out whether a mirror would work, and what its first copy would cost. It only reads.
-// See docs/mirrors/check.md.
+// See docs/operations/mirrors/check.md.
 package check
 
 import (

@@ -1,4 +1,4 @@
-// Package definition stores mirrors; see docs/format/mirrors.md. How far a shard has been copied is not
+// Package definition stores mirrors; see docs/internals/formats/mirrors.md. How far a shard has been copied is not
 // stored here, but with the shard.
 package definition
 

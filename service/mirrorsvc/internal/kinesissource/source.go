@@ -1,6 +1,6 @@
 // Package kinesissource reads the streams of a mirror through the Kinesis API, by polling or with
 // enhanced fan-out. It takes only a share of the source's quotas, and checks all that the source sends.
-// docs/mirrors/assumptions.md lists what it relies on beyond the promises of the API.
+// docs/reference/mirror-assumptions.md lists what it relies on beyond the promises of the API.
 package kinesissource
 
 import (

@@ -10,7 +10,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// The encoding of ReadResponse.blocks is drawn in docs/format/mirror-protocol.md.
+// The encoding of ReadResponse.blocks is drawn in docs/internals/formats/mirror-protocol.md.
 
 const (
 	// recordCost is the size of a mirror.Record. It is a constant because both sides must agree on it.

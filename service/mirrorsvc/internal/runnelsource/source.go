@@ -1,5 +1,5 @@
 // Package runnelsource has both sides of the protocol by which a mirror reads another Runnel cluster.
-// Register adds the server to a node, and Source is the client. See docs/format/mirror-protocol.md.
+// Register adds the server to a node, and Source is the client. See docs/internals/formats/mirror-protocol.md.
 package runnelsource
 
 import (

@@ -27,7 +27,7 @@ const (
 	maxTextBytes       = 512
 )
 
-// snapshot is everything that reads one stream; see docs/format/standby.md.
+// snapshot is everything that reads one stream; see docs/internals/formats/standby.md.
 type snapshot struct {
 	realm     stream.Realm
 	stopped   bool

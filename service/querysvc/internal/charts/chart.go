@@ -1,4 +1,4 @@
-// Package charts stores the charts of the console's dashboard. See docs/format/charts.md.
+// Package charts stores the charts of the console's dashboard. See docs/internals/formats/charts.md.
 package charts
 
 import (

@@ -3,7 +3,7 @@
 // A Session serves one statement. Parse checks the caller's text in a process that can read no data,
 // and replaces every table name with a placeholder. The user of this package resolves the tables and
 // passes them to Bind. Run then executes the result in a process that can read exactly their files.
-// docs/query/limits.md describes the layers of confinement.
+// docs/services/query/limits.md describes the layers of confinement.
 package duckdb
 
 import (

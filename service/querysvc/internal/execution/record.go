@@ -31,7 +31,7 @@ const (
 	maxReasonBytes  = 8 << 10
 )
 
-// Record is a query's entry in the history. See docs/format/query.md.
+// Record is a query's entry in the history. See docs/internals/formats/query.md.
 type Record struct {
 	ID           string   `json:"id"` // a version 7 UUID, so IDs sort by time
 	WorkGroup    string   `json:"workGroup"`

@@ -1,6 +1,6 @@
 // Package trino runs the statements of workgroups whose engine is Trino. Package rewrite confines a
 // statement's text to its own catalogs, and package gateway gives those catalogs the caller's rights.
-// See docs/query/trino.md.
+// See docs/services/query/trino.md.
 package trino
 
 import (

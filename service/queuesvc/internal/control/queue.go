@@ -73,7 +73,7 @@ const (
 	AtTimestamp StartType = "AT_TIMESTAMP"
 )
 
-// Queue is the stored definition of a queue; see docs/format/queue-definitions.md. It is shared
+// Queue is the stored definition of a queue; see docs/internals/formats/queue-definitions.md. It is shared
 // between goroutines and must not be modified.
 type Queue struct {
 	Ref `json:"-"`

@@ -11,7 +11,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// The layout of a receipt handle is drawn in docs/format/queues.md.
+// The layout of a receipt handle is drawn in docs/internals/formats/queues.md.
 const (
 	handleVersion = 1
 	handleFields  = 22

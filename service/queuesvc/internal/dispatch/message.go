@@ -10,7 +10,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// messageVersion is the first byte of a request between nodes; see docs/format/queues.md.
+// messageVersion is the first byte of a request between nodes; see docs/internals/formats/queues.md.
 const messageVersion = 1
 
 type operation uint8

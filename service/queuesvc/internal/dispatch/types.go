@@ -5,7 +5,7 @@
 // commits the changes in one transaction, and only then responds. Each commit is conditional on the
 // previous one, so a dispatcher with outdated state can neither deliver nor acknowledge anything.
 //
-// The package checks no permissions. docs/format/queues.md describes its rows and peer calls.
+// The package checks no permissions. docs/internals/formats/queues.md describes its rows and peer calls.
 package dispatch
 
 import (

@@ -155,5 +155,5 @@ func TestDocument(t *testing.T) {
 	if err := awsapi.WriteDocument(&page, "Kinesis queue operations", api{}.service()); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Golden(t, "../../../../docs/queues-api.md", page.String())
+	testenv.Golden(t, "../../../../docs/reference/api/queues.md", page.String())
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// rowVersion is the first byte of every value; see docs/format/queues.md.
+// rowVersion is the first byte of every value; see docs/internals/formats/queues.md.
 const rowVersion = 1
 
 // Flush returns the changes since the last call. Unless the caller commits them, it must discard the

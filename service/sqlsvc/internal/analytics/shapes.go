@@ -12,7 +12,7 @@ import (
 
 const (
 	notUsed = "stored and returned, but not used"
-	roleDoc = "see [access](sql/aws-api.md#access)"
+	roleDoc = "see [access](../../services/sql/aws-api.md#access)"
 )
 
 var (

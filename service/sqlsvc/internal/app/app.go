@@ -8,7 +8,7 @@
 //	RUNNING -> STOPPING -> READY     Store.Stopped
 //	any     -> DELETING -> gone      Store.Remove
 //
-// An application that fails goes straight to READY, with a StopReason. docs/format/sql.md describes
+// An application that fails goes straight to READY, with a StopReason. docs/internals/formats/sql.md describes
 // the rows.
 package app
 

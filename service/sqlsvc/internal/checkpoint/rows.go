@@ -1,6 +1,6 @@
 // Package checkpoint stores what a SQL application needs to resume: its input positions, its state
 // and its undelivered output. All three change in one transaction, under a lease that fences
-// earlier owners. docs/format/sql-checkpoints.md describes the rows.
+// earlier owners. docs/internals/formats/sql-checkpoints.md describes the rows.
 package checkpoint
 
 import (

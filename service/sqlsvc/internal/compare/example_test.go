@@ -16,7 +16,7 @@ import (
 
 // TestFlinkExample runs the job in the manual against a node, on the manual's input and output.
 func TestFlinkExample(t *testing.T) {
-	page, err := os.ReadFile(root + "/docs/sql/flink.md")
+	page, err := os.ReadFile(root + "/docs/services/sql/flink.md")
 	must(t, err)
 	blocks := regexp.MustCompile("(?s)```(?:sql skip|json)\n(.*?)\n```").FindAllStringSubmatch(string(page), -1)
 	const endpoint = "http://127.0.0.1:4567"

@@ -16,11 +16,15 @@ var (
 
 // TestDocs runs the examples in the SQL manual, as testdata/README.md describes.
 func TestDocs(t *testing.T) {
-	pages, err := filepath.Glob("../../../../docs/sql/*.md")
+	pages, err := filepath.Glob("../../../../docs/services/sql/*.md")
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("found no pages: %v", err)
 	}
-	for _, path := range pages {
+	references, err := filepath.Glob("../../../../docs/reference/sql-*.md")
+	if err != nil || len(references) == 0 {
+		t.Fatalf("found no reference pages: %v", err)
+	}
+	for _, path := range append(pages, references...) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			page, err := os.ReadFile(path)
 			if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/runnel-io/runnel/internal/lib/varint"
 )
 
-// The encodings are drawn in docs/format/sql-models.md.
+// The encodings are drawn in docs/internals/formats/sql-models.md.
 const (
 	snapshotVersion = 1
 	leafTag         = 0 // a cut's tag is its dimension plus 1

@@ -8,7 +8,7 @@ import (
 	"github.com/runnel-io/runnel/service/sqlsvc/internal/state"
 )
 
-// snapshotVersion starts a snapshot. The format is described in docs/format/sql-state.md.
+// snapshotVersion starts a snapshot. The format is described in docs/internals/formats/sql-state.md.
 const snapshotVersion = 1
 
 // stateful is an operator whose state is part of a snapshot.

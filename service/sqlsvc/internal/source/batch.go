@@ -72,7 +72,7 @@ func (b *Batch) Apply(to *engine.Instance) error {
 	return to.Advance(b.Bound)
 }
 
-// Append appends what Apply needs to dst; see docs/format/sql-checkpoints.md.
+// Append appends what Apply needs to dst; see docs/internals/formats/sql-checkpoints.md.
 func (b *Batch) Append(dst []byte) []byte {
 	number := func(n int64) { dst = binary.AppendUvarint(dst, uint64(n)) }
 	text := func(s string) { number(int64(len(s))); dst = append(dst, s...) }

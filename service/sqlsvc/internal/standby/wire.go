@@ -14,7 +14,7 @@ import (
 
 const wireVersion = 1
 
-// exported is the Definition of a mirrored.Resource; see docs/format/standby.md.
+// exported is the Definition of a mirrored.Resource; see docs/internals/formats/standby.md.
 type exported struct {
 	Version    int               `json:"version"`
 	Summary    app.Summary       `json:"summary"`

@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// Each encoded value starts with a tag. Checkpoints store them; see docs/format/sql-state.md.
+// Each encoded value starts with a tag. Checkpoints store them; see docs/internals/formats/sql-state.md.
 const (
 	tagNull   = 0
 	tagNumber = 1 // followed by a signed varint

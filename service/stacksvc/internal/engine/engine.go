@@ -3,7 +3,7 @@
 // An operation is a function of stored state. The stack's status says which phase runs, and each resource's
 // status says which call was begun. Both are stored before the work that they announce, so a worker on any
 // node continues where another was killed. Any error of the store ends the worker as a kill would.
-// docs/design/stacks.md has the reasons.
+// docs/internals/design/stacks.md has the reasons.
 package engine
 
 import (

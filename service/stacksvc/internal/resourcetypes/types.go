@@ -7,7 +7,7 @@
 //
 // The claim is stored before the call, so a repeated attempt knows whether what it finds can be its own. The
 // proof is a tag that the creating call sets. Without tags it is the creation time or ID or, until that has been
-// stored, the content. docs/stacks/types.md states the resulting guarantees.
+// stored, the content. docs/reference/resource-types.md states the resulting guarantees.
 package resourcetypes
 
 import (

@@ -134,7 +134,7 @@ func testAttributes(t *testing.T, h *harness) {
 
 func TestCheckWithoutANode(t *testing.T) {
 	all := resourcetypes.All(nil, appconfig.Stacks{})
-	page, err := os.ReadFile("../../../../docs/stacks/types.md")
+	page, err := os.ReadFile("../../../../docs/reference/resource-types.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +143,7 @@ func TestCheckWithoutANode(t *testing.T) {
 			t.Errorf("%s ignores an unknown property: %v", name, err)
 		}
 		if !strings.Contains(string(page), name[strings.LastIndex(name, ":")+1:]+"`") {
-			t.Errorf("docs/stacks/types.md does not mention %s", name)
+			t.Errorf("docs/reference/resource-types.md does not mention %s", name)
 		}
 	}
 	for _, c := range [][3]string{

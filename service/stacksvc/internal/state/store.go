@@ -1,5 +1,5 @@
 // Package state stores stacks, with their resources, events, change sets and exports, in one partition
-// of the key-value store. docs/format/stacks.md describes the rows.
+// of the key-value store. docs/internals/formats/stacks.md describes the rows.
 package state
 
 import (

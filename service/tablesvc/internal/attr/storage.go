@@ -7,7 +7,7 @@ import (
 	"github.com/runnel-io/runnel/internal/lib/varint"
 )
 
-// The storage encoding, also drawn in docs/format/tables.md:
+// The storage encoding, also drawn in docs/internals/formats/tables.md:
 //
 //	item    = version field*        ascending by name
 //	field   = bytes(name) value

@@ -29,7 +29,7 @@ func goldenTable() *Table {
 
 var goldenItem = attr.Item{}.With("id", attr.String("a")).With("n", attr.Int(1)).With("b", attr.Binary("\x00"))
 
-// These bytes are on disks and in docs/format/tables.md. They must never change.
+// These bytes are on disks and in docs/internals/formats/tables.md. They must never change.
 func TestGoldenRows(t *testing.T) {
 	const prefix = "74 aa0000000000000000000000000000bb "
 	table := goldenTable()

@@ -11,7 +11,7 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-// This file defines the keys and values of docs/format/tables.md.
+// This file defines the keys and values of docs/internals/formats/tables.md.
 
 const rowVersion = 1
 

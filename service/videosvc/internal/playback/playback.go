@@ -3,7 +3,7 @@
 //
 // A session is a signed token in its URL. Playlists come from the store's index, and name each segment by
 // a signed recipe, so any node can serve any request. Only live playlists have state: a row that makes all
-// nodes agree on what was published. See docs/format/video.md.
+// nodes agree on what was published. See docs/internals/formats/video.md.
 package playback
 
 import (

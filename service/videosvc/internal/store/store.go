@@ -2,7 +2,7 @@
 //
 // A video stream is a resource row, a hidden stream with the bytes of its fragments, and an index in a
 // key-value partition of its own. A fragment is visible once it is in the index, and until its first
-// byte expires. docs/format/video.md describes the rows and records.
+// byte expires. docs/internals/formats/video.md describes the rows and records.
 package store
 
 import (

@@ -117,7 +117,7 @@ func (g *Graph) inherit(o *object) {
 
 func (g *Graph) checkFields(o *object) {
 	if o.typeName != "" && o.class() == "" {
-		g.errorf(o.ID, "the type %.100s is not supported; docs/jobs/data-pipeline.md lists those that are", o.typeName)
+		g.errorf(o.ID, "the type %.100s is not supported; docs/services/jobs/data-pipeline.md lists those that are", o.typeName)
 		return
 	}
 	if o.typeName == "" && o.ID != defaultID && len(g.referrers("parent", o.ID)) == 0 {

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.services.kinesis.KinesisClient;
 import software.amazon.awssdk.services.kinesis.model.StreamStatus;
 
-/** Runs the snippet in docs/migrating.md, changing only the address of the node. */
+/** Runs the snippet in docs/start/migrating.md, changing only the address of the node. */
 @Tag("any-key")
 @Timeout(300)
 class MigratingTest {
@@ -57,7 +57,7 @@ class MigratingTest {
   }
 
   private static String snippet() throws Exception {
-    var blocks = Pattern.compile("(?ms)^```java\n(.*?)^```").matcher(Files.readString(Path.of("../../../docs/migrating.md"))).results().toList();
+    var blocks = Pattern.compile("(?ms)^```java\n(.*?)^```").matcher(Files.readString(Path.of("../../../docs/start/migrating.md"))).results().toList();
     assertEquals(1, blocks.size());
     String text = blocks.get(0).group(1);
     assertTrue(text.contains(ADDRESS), text);
