@@ -1,4 +1,4 @@
-# docker build -t runnel --build-arg VERSION="$(git describe --tags --always)" .
+# docker build -t runnel .
 #
 # GO_IMAGE is an image with Go and a shell. Nothing but the Go module proxy is asked for anything.
 ARG GO_IMAGE=golang:1.27
@@ -8,8 +8,8 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-ARG VERSION=unknown
-RUN CGO_ENABLED=0 go build -buildvcs=false -trimpath -tags grpcnotrace -ldflags "-s -w -X main.version=$VERSION" -o /out/runnel ./cmd/runnel && mkdir -p /out/own
+ARG VERSION
+RUN CGO_ENABLED=0 go build -buildvcs=false -trimpath -tags grpcnotrace -ldflags "-s -w ${VERSION:+-X main.version=$VERSION}" -o /out/runnel ./cmd/runnel && mkdir -p /out/own
 
 FROM scratch
 COPY --from=build /out/runnel /runnel

@@ -2,7 +2,7 @@
 # hand. `go run ./cmd/runnel dev` and `go test ./...` need only Go.
 
 GO       ?= go
-VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
+VERSION  ?= $(shell sed -n 's/^var version = "\(.*\)"$$/\1/p' cmd/runnel/version.go)
 LDFLAGS  := -s -w -X main.version=$(VERSION)
 SHIPPED  := -trimpath -tags grpcnotrace # without pages about calls that nobody serves; they would make it 9 MiB larger
 TOOLS    := $(CURDIR)/bin/tools

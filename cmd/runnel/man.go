@@ -22,7 +22,7 @@ func newMan() *cobra.Command {
 			}
 			root := cmd.Root()
 			root.DisableAutoGenTag = true // a date would make each build another
-			return doc.GenManTree(root, &doc.GenManHeader{Title: "RUNNEL", Section: "1", Source: "runnel " + buildVersion()}, args[0])
+			return doc.GenManTree(root, &doc.GenManHeader{Title: "RUNNEL", Section: "1", Source: "runnel " + version}, args[0])
 		},
 	}
 }

@@ -60,12 +60,12 @@ file.`,
 	})
 	root.AddGroup(&cobra.Group{ID: "node", Title: "Node commands:"}, &cobra.Group{ID: "use", Title: "Client commands:"})
 	root.AddCommand(
-		nodecmd.Dev(std, buildVersion()), nodecmd.Server(std, buildVersion()), doctor.Command(std), installcmd.New(std),
+		nodecmd.Dev(std, version), nodecmd.Server(std, version), doctor.Command(std), installcmd.New(std),
 		local.Health(std), local.Cert(std), local.Keyring(std), local.Inspect(std), local.Restore(std),
 		streamcmd.Stream(std), streamcmd.Group(std), streamcmd.Filter(std), streamcmd.Cap(std), streamcmd.Put(std), streamcmd.Tail(std),
 		queuecmd.New(std), deliverycmd.New(std), schemacmd.New(std), tablecmd.New(std), bucketcmd.New(std),
 		sqlcmd.SQL(std), sqlcmd.App(std), querycmd.Query(std), querycmd.Chart(std), functioncmd.New(std), jobcmd.New(std),
-		keycmd.New(std), clustercmd.New(std), backupcmd.New(std, buildVersion()), top.Command(std), benchcmd.New(std),
+		keycmd.New(std), clustercmd.New(std), backupcmd.New(std, version), top.Command(std), benchcmd.New(std),
 		videocmd.New(std), mirrorcmd.New(std), stackcmd.New(std), envcmd.New(std), newVersion(std), newMan(),
 	)
 	checkArgs(root)

@@ -12,23 +12,26 @@ import (
 	"github.com/runnel-io/runnel/internal/config"
 )
 
-// version is set when the binary is built by make.
-var version = ""
+// version is the number of the release that this source is, or will become. The Makefile reads it from this line.
+// A packager can replace it with -ldflags "-X main.version=TEXT".
+var version = "0.4.0"
 
-// buildVersion is the version that was linked in, else what the Go tool noted.
-func buildVersion() string {
-	if version != "" {
-		return version
+// buildCommit returns the commit that the binary was built from, which tells builds between two releases apart.
+// It is empty if the go command did not record it, as with "go run" or outside a git checkout.
+func buildCommit() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, setting := range info.Settings {
+			if setting.Key == "vcs.revision" {
+				return setting.Value
+			}
+		}
 	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
-		return info.Main.Version
-	}
-	return "unknown"
+	return ""
 }
 
 // versionText is the output of "runnel version" and "runnel --version".
 func versionText() string {
-	return fmt.Sprintf("runnel %s (%s, %s/%s)", buildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	return fmt.Sprintf("runnel %s (%s, %s/%s)", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
 // addVersionFlag adds --version. Cobra's own flag needs a template to print our text, and
@@ -57,10 +60,11 @@ func newVersion(std cli.Stdio) *cobra.Command {
 	return cli.Bind(cmd, s, func(_ context.Context, _ []string) error {
 		v := struct {
 			Version string `json:"version"`
+			Commit  string `json:"commit,omitempty"`
 			Go      string `json:"go"`
 			OS      string `json:"os"`
 			Arch    string `json:"arch"`
-		}{buildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH}
+		}{version, buildCommit(), runtime.Version(), runtime.GOOS, runtime.GOARCH}
 		if output == "json" {
 			return cli.PrintJSON(std.Out, v)
 		}

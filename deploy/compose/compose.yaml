@@ -1,6 +1,6 @@
 # A three-node cluster with TLS and one volume per node. Requires only Docker:
 #
-#   docker build -t runnel --build-arg VERSION="$(git describe --tags --always)" .
+#   docker build -t runnel .
 #   docker-compose -f deploy/compose/compose.yaml --profile watch up -d  # the profile adds Prometheus and Grafana
 #   RUNNEL_TRINO=http://trino:8080 docker-compose -f deploy/compose/compose.yaml --profile trino up -d  # see docs/services/query/trino.md
 #   STORE_SECRET=... docker-compose -f deploy/compose/compose.yaml --env-file deploy/compose/seaweedfs.env --profile seaweedfs up -d

@@ -216,7 +216,7 @@ func (n *node) translate(err error) error {
 			n.all.unsigned.Store(false)
 		}
 	case stream.CodeForgotten:
-		// Release 7b90a02 adds advice that would make all streams of the mirror writable on both sides.
+		// Release 0.3.0 adds advice that would make all streams of the mirror writable on both sides.
 		message, _, _ = strings.Cut(message, "; promote the copy with --force")
 		code = stream.CodeInvalidArgument
 	default:

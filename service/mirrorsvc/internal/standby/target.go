@@ -36,7 +36,7 @@ var neverMirrored = []Item{
 	{Kind: "functions", Reason: "deploy their code and settings to both clusters"},
 	{Kind: "direct-put delivery streams", Reason: "their records are in no mirrored stream"},
 	{Kind: "idempotent producers", Reason: "a batch with an unknown outcome that is sent again to the new primary fails, and the application must decide"},
-	{Kind: "SQL applications of release 7b90a02", Reason: "a source of that release does not list them, and their last output can stay there"},
+	{Kind: "SQL applications of release 0.3.0", Reason: "a source of that release does not list them, and their last output can stay there"},
 	{Kind: "tables, buckets and the catalog", Reason: "they belong to no stream; use backups and shared object storage"},
 	{Kind: "access keys, roles, encryption keys and secrets", Reason: "each cluster has its own; create them in both"},
 }
