@@ -12,4 +12,8 @@
 // that asks for a release's binary is skipped. The stored data of every release is opened in all modes.
 //
 // RUNNEL_BINARY names a prebuilt current binary. CONTRIBUTING.md says what to do at the next release.
+//
+// The Go API is compared by our own code, because golang.org/x/exp/apidiff rejects a type that has moved and left
+// an alias. The command line is compared by its --help output, which needs no hook in the released source. Routes
+// are called, because an operation can stay in the source and no longer be registered.
 package release

@@ -1,4 +1,10 @@
-"""The retries of four AWS SDKs are stored once, while responses are lost, leaders are killed and the stream is resharded."""
+"""The retries of four AWS SDKs are stored once, while responses are lost, leaders are killed and the stream is resharded.
+
+Every acknowledged record must be stored, in a stream at the shard and sequence number that the SDK returned. No record may be in
+the stream or the bucket more often than the producer sent it. Every tenth call repeats the records of the previous one, and must
+store them again. The test also fails if an SDK omits its retry headers, or never retries a call that had succeeded.
+A control run with --dedup-retries=off must find duplicates from all four operations.
+"""
 
 from retries.driver import OPERATIONS, producing, started
 
