@@ -170,7 +170,7 @@ func TestManualHasThePlan(t *testing.T) {
 		table.WriteString("\n")
 	}
 	fmt.Fprintf(&table, "| The pool | | %d | %d |\n", plans[0].Pool()/mib, plans[1].Pool()/mib)
-	if page, err := os.ReadFile("../../../docs/operations/memory.md"); err != nil || !strings.Contains(string(page), table.String()) {
-		t.Errorf("docs/operations/memory.md must have these rows (%v):\n%s", err, &table)
+	if page, err := os.ReadFile("../../../docs/reference/memory.md"); err != nil || !strings.Contains(string(page), table.String()) {
+		t.Errorf("docs/reference/memory.md must have these rows (%v):\n%s", err, &table)
 	}
 }
