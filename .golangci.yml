@@ -1,7 +1,7 @@
 # go vet and staticcheck with their default checks. One program runs both, so the sources are type-checked once.
 version: "2"
 run:
-  build-tags: [grpcnotrace, integration, faults, clients, real, release]
+  build-tags: [grpcnotrace, integration, faults, soak, clients, real, release]
 linters:
   default: none
   enable: [govet, staticcheck, unused]

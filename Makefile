@@ -40,9 +40,9 @@ RACE = $(shell git grep -lE '^\s+go [a-z]|"sync(/atomic)?"|errgroup|make.chan ' 
 	xargs -n1 dirname | sort -u | sed 's,^,./,')
 
 # Tests that run the binary use this one and do not build their own.
-faults cluster growth bench-growth tier delivery sql-kills queue-kills trigger-kills query-kills video-kills bench-video bench-query delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
+faults cluster soak growth bench-growth tier delivery sql-kills queue-kills trigger-kills query-kills video-kills bench-video bench-query delivery-java test-release test-console bench-console torture: export RUNNEL_BINARY := $(CURDIR)/bin/runnel
 
-.PHONY: build run demo test test-integration test-all test-changed test-parts test-full test-real test-release test-drift race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster tier delivery sql-kills delivery-java torture ci tools clean planted \
+.PHONY: build run demo test test-integration test-all test-changed test-parts test-full test-real test-release test-drift race simulation lint generate fuzz bench bench-peers test-clients test-clients-all faults cluster soak tier delivery sql-kills delivery-java torture ci tools clean planted \
 	growth figures bench-growth bench-sql bench-queue bench-mirror queue-kills trigger-kills query-kills video-kills bench-video bench-query bench-trino bench-jobs image-duckdb image dist test-package test-production test-deploy test-chart test-peers test-alerts boards console console-tools lint-console test-console bench-console
 
 build: ## the one binary, as it ships
@@ -159,6 +159,9 @@ faults: build ## kill -9, power cuts, flipped bits, full disks
 cluster: build ## processes in network namespaces: kill -9, partitions, hung and lost disks
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 45m -v ./test/cluster/...
 
+soak: build ## three secured nodes for an hour of churn and random faults; RUNNEL_SOAK=10m for another duration
+	$(GO) test -tags grpcnotrace,faults,soak -count=1 -timeout 0 -v -run '^TestSoak' ./test/cluster
+
 growth: build ## three nodes grow to six and shrink again under load; fetches boto3 and the Kinesis Client Library
 	test/clients/install.sh kcl3
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 30m -v $(ISOLATED) ./test/growth
@@ -238,7 +241,10 @@ bench-sql: build ## streaming SQL beside embedded Flink
 	test/real/flink/install.sh
 	$(GO) test -tags grpcnotrace,real -run '^$$' -bench Flink ./service/sqlsvc/internal/compare
 
-bench-growth: build ## puts on six nodes and on three, balance with skewed keys, and the delay of a move
+bench-soak: build ## three secured nodes for an hour of churn and random faults; RUNNEL_SOAK=10m for another duration
+	$(GO) test -tags grpcnotrace,faults,soak -count=1 -timeout 0 -v -run '^TestSoak' ./test/cluster
+
+growth: build ## puts on six nodes and on three, balance with skewed keys, and the delay of a move
 	$(GO) test -tags grpcnotrace,faults -run '^$$' -bench Balancing -benchtime 1x -count 3 -timeout 30m ./test/growth
 
 bench-query: build ## queries beside DuckDB alone, and puts beside queries

@@ -6,6 +6,8 @@
 // small size, `make torture` at full size. docs/reference/reliability.md says
 // what they prove.
 //
+// `make soak` runs one cluster for an hour; its test also needs the build tag soak.
+//
 // They need Linux, root, iproute2 and util-linux. The test process moves into
 // namespaces of its own first, so that nothing of the machine's network and mounts is
 // touched and nothing is left behind, however it ends.

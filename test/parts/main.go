@@ -1,5 +1,5 @@
 // Command parts runs the long test suite, which is everything that .ci/run leaves out or runs at a small size.
-// The suite is divided into named parts that each take at most 20 minutes on two cores.
+// The suite is divided into named parts that each take at most 20 minutes on two cores, except for the soak.
 //
 //	parts list              prints the parts
 //	parts run [PART...]     runs the named parts, or all

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -35,7 +36,7 @@ func runParts(selected []part, packages packageSet, logDir string, out io.Writer
 		fmt.Fprintf(out, "=== %s started with RUNNEL_SEED=%s; its output is in %s\n", p.name, seed, log)
 		began := time.Now()
 		err := p.run(packages, seed, log)
-		line := resultLine(p.name, err, time.Since(began))
+		line := p.resultLine(err, time.Since(began))
 		if err != nil {
 			failed = append(failed, p.name)
 			fmt.Fprintln(out, lastLines(log, failureLines), err)
@@ -67,14 +68,14 @@ func (p part) run(packages packageSet, seed, logFile string) error {
 	return cmd.Run()
 }
 
-func resultLine(name string, err error, took time.Duration) string {
+func (p part) resultLine(err error, took time.Duration) string {
 	result := "passed"
 	if err != nil {
 		result = "FAILED"
 	}
-	line := fmt.Sprintf("=== %s %s in %v", name, result, took.Round(time.Second))
-	if took > partBudget {
-		line += fmt.Sprintf(", over its budget of %v: split it", partBudget)
+	line := fmt.Sprintf("=== %s %s in %v", p.name, result, took.Round(time.Second))
+	if budget := cmp.Or(p.budget, partBudget); took > budget {
+		line += fmt.Sprintf(", over its budget of %v: split it", budget)
 	}
 	return line
 }

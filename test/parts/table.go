@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"time"
 )
 
 // A part is a piece of the long test suite.
@@ -10,6 +11,8 @@ type part struct {
 	name, about string
 	// command is run by bash in the repository's root. $PACKAGES lists the part's packages.
 	command string
+	// budget replaces partBudget for a part that is meant to take longer.
+	budget time.Duration
 
 	// The remaining fields are the part's inputs. Each is a list of trees, as selects reads them.
 
@@ -138,6 +141,11 @@ var parts = []part{
 		command:  `GOFLAGS="$GOFLAGS -run=` + securedTests + `" .ci/unskipped make -o build cluster`,
 		packages: []string{"test/cluster"}, server: []string{"delivery", "catalog", "bucket", "query"},
 		files: []string{"deploy/haproxy", "deploy/prometheus"},
+	},
+	{
+		name: "soak", about: "three secured nodes for an hour of churn and random faults; what they use must level off",
+		command: ".ci/unskipped make -o build soak", budget: 70 * time.Minute,
+		packages: []string{"test/cluster"}, server: []string{"delivery"}, files: []string{"deploy/haproxy", "deploy/prometheus"},
 	},
 	{
 		name: "tier", about: "tiered storage on an S3 server, with kills, outages and a full disk",

@@ -87,10 +87,18 @@ func (s *Stream) Drain(context.Context) error {
 	return nil
 }
 
-// Check reads the whole stream through each node.
+// Check reads the whole stream through each node, including the shards that a reshard has added.
 func (s *Stream) Check(ctx context.Context) error {
 	for i, c := range s.nodes {
-		for _, shard := range s.shards {
+		var shards []client.ShardInfo
+		err := duringElections(ctx, func() (err error) {
+			shards, err = c.ListShards(ctx, s.Stream, client.ShardFilter{})
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("list the shards through node %d: %w", i, err)
+		}
+		for _, shard := range shards {
 			if err := duringElections(ctx, func() error { return s.Read(ctx, c, shard) }); err != nil {
 				return fmt.Errorf("read %s through node %d: %w", shard.ID, i, err)
 			}

@@ -1,0 +1,137 @@
+//go:build faults && soak
+
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/runnel-io/runnel/internal/testkit/processes"
+)
+
+// A resource is something that a node uses, and of which it must not use ever more.
+type resource struct {
+	name string
+	read func(*processes.Node) (float64, error)
+	// slack is the rise between two quarters of the run that counts as noise. A quarter has more than 25 rounds, so
+	// one goroutine or file that leaks in each round exceeds it. The bulk load writes 900 MiB in a quarter.
+	slack float64
+}
+
+var resources = []resource{
+	{"MiB of heap", metric("go_memstats_heap_alloc_bytes", 1<<20), 8},
+	{"MiB resident", metric("process_resident_memory_bytes", 1<<20), 32},
+	{"goroutines", metric("go_goroutines", 1), 15},
+	{"open files", metric("process_open_fds", 1), 15},
+	{"MiB on disk", diskMiB, 128}, // two journal files
+}
+
+func metric(name string, unit float64) func(*processes.Node) (float64, error) {
+	return func(n *processes.Node) (float64, error) {
+		value, err := n.Metric(name)
+		return value / unit, err
+	}
+}
+
+// diskMiB returns the space that the node's data directory occupies, without relying on the node's own counts.
+func diskMiB(n *processes.Node) (mib float64, err error) {
+	err = filepath.Walk(n.Dir, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil {
+			mib += float64(info.Sys().(*syscall.Stat_t).Blocks) * 512 / (1 << 20)
+		} else if errors.Is(err, fs.ErrNotExist) { // The node has just removed the file.
+			return nil
+		}
+		return err
+	})
+	return mib, err
+}
+
+// usage is what the nodes use between two rounds.
+type usage struct {
+	at     time.Duration
+	values [][founders]float64 // by the index in resources, and by node
+}
+
+func (s *soak) usage(at time.Duration) usage {
+	u := usage{at: at, values: make([][founders]float64, len(resources))}
+	for i, r := range resources {
+		for n, node := range s.all {
+			var err error
+			if u.values[i][n], err = r.read(node); err != nil {
+				s.t.Fatalf("%s of node %d: %v", r.name, n+1, err)
+			}
+		}
+	}
+	return u
+}
+
+func (u usage) String() string {
+	var parts []string
+	for i, r := range resources {
+		parts = append(parts, fmt.Sprintf("%.0f %s", u.values[i], r.name))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// levels returns a resource's level on a node in each quarter of the run. The level is the lower quartile, because
+// garbage collection and compaction make the values rise and fall, and a leak raises the low points too.
+func levels(history []usage, resource, node int) (byQuarter [4]float64) {
+	var values [4][]float64
+	length := history[len(history)-1].at
+	for _, u := range history {
+		quarter := min(3, 4*u.at/length)
+		values[quarter] = append(values[quarter], u.values[resource][node])
+	}
+	for quarter, v := range values {
+		slices.Sort(v)
+		byQuarter[quarter] = v[len(v)/4]
+	}
+	return byQuarter
+}
+
+// rising returns a line for each resource whose level on a node still rises in the last quarter of the run.
+func rising(history []usage) (found []string) {
+	for i, r := range resources {
+		for n := range founders {
+			if l := levels(history, i, n); l[3] > l[2]+r.slack {
+				found = append(found, fmt.Sprintf("node %d went from %.0f to %.0f %s", n+1, l[2], l[3], r.name))
+			}
+		}
+	}
+	return found
+}
+
+func checkLevels(t *testing.T, history []usage) {
+	for i, r := range resources {
+		for n := range founders {
+			t.Logf("MEASURED node %d in the four quarters: %.0f %s", n+1, levels(history, i, n), r.name)
+		}
+	}
+	for _, line := range rising(history) {
+		t.Errorf("between the last two quarters, %s", line)
+	}
+}
+
+func TestSoakLevelsFindALeak(t *testing.T) {
+	const rounds, goroutines = 100, 2
+	var history []usage
+	for round := 1; round <= rounds; round++ {
+		u := usage{at: time.Duration(round) * fullSoak / rounds, values: make([][founders]float64, len(resources))}
+		u.values[goroutines] = [founders]float64{
+			float64(300 + round),                // one leaks in each round
+			float64(300 + 10*min(round, 50)),    // a cache that is full after half of the run
+			float64(300 + 100*((round+50)%4/3)), // peaks
+		}
+		history = append(history, u)
+	}
+	if got, want := rising(history), []string{"node 1 went from 356 to 381 goroutines"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
