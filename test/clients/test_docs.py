@@ -23,9 +23,15 @@ from walkthrough import ROOT, blocks, follow, script
 pytestmark = pytest.mark.own_nodes
 
 STARTED = "docs/start/getting-started.md"
+USING = "docs/streams/using-streams.md"
 MIGRATING = "docs/start/migrating.md"
 PROGRAMS = pathlib.Path(os.environ["RUNNEL_AWS_PYTHON"]).parents[1]
 CLICKS = list(range(1, 1001))
+FULL = bool(os.environ.get("RUNNEL_FULL"))
+ACTIVATE = ". .venv/bin/activate"
+DOWNLOADS = re.compile(
+    r"^(sudo apt-get .*|curl .* https://go\.dev/dl/.*|sudo ln -sf /usr/local/go/.*|runnel install duckdb)$"
+    r"|^python3 -m venv \.venv && | && pip install .*", re.MULTILINE)
 
 
 def block(page, word):
@@ -40,35 +46,70 @@ def run(*command, **more):
     return done.stdout
 
 
-def test_readme(tmp_path):
-    run_it, test_it = [shlex.split(text, comments=True) for _, text in blocks("README.md", end="## Example")]
-    assert (run_it, test_it) == (["go", "run", "./cmd/runnel", "dev"], ["go", "test", "./..."])
-    text = script("README.md")
-    assert "prints 1001 " in text
-    follow(text, tmp_path)
+def typed(page, start="", end=None):
+    """Returns a page's script without its downloads. The suite has no network, so it brings those programs itself."""
+    text = DOWNLOADS.sub("", script(page, start, end))
+    return text.replace(ACTIVATE, f"export PATH={pathlib.Path(sys.executable).parent}:{PROGRAMS}/bin:$PATH AWS_PAGER=")
 
 
-def follow_guide(text, directory):
+def readme():
+    """Returns the README's script, with a shorter load test and without the Go program."""
+    load_test = typed("README.md", start="### The load tester")
+    assert " --duration 10s" in load_test
+    return typed("README.md", end="### The Go client") + load_test.replace(" --duration 10s", " --duration 1s")
+
+
+def test_readme_begins_with_two_commands():
+    install, run_it, test_it = [text for _, text in blocks("README.md", end="## Examples")]
+    assert shlex.split(run_it, comments=True) == ["go", "run", "./cmd/runnel", "dev"]
+    assert shlex.split(test_it) == ["go", "test", "./..."]
+    assert install == block(STARTED, "go.dev/dl")
+    [needed] = re.findall(r"^go (\d+\.\d+)", (ROOT / "go.mod").read_text(), re.MULTILINE)
+    assert f"/go{needed}." in install
+
+
+def test_readme_go_program(tmp_path):
+    """Builds the program in a module of its own, from the caches of the user who runs the test."""
+    caches = json.loads(run("go", "env", "-json", "GOCACHE", "GOMODCACHE", "GOFLAGS", "CGO_ENABLED"))
+    offline = caches | {"GOPROXY": "off", "GOSUMDB": "off", "GOTOOLCHAIN": "local"}
+    program = typed("README.md", start="### The Go client", end="### The load tester")
+    assert "go mod tidy" in program and "prints 'a book' " in program
+    export = shlex.join(["export", *(f"{name}={value}" for name, value in offline.items())])
+    # A list such as "a && b" does not end the script if a fails, but the record would then be missing.
+    follow(f"{typed('README.md', end='### An AWS SDK')}{export}\ncd {shlex.quote(str(ROOT))}\n{program}", tmp_path)
+
+
+def follow_guides(text, directory):
     assert "prints 'total 500500' " in text
     printed = follow(text, directory)
-    assert "b'hello'" in printed
     for item, total in ("tea", 7), ("jam", 1):
         # If a minute ends between two records, their item has two rows.
         assert sum(map(int, re.findall(rf"\b{item} +(\d+)$", printed, re.MULTILINE))) == total, printed
+    return printed
 
 
 @needs_duckdb
+@pytest.mark.parametrize("lost", [1, 2, 3] if FULL else [1])
+def test_readme_and_guides_in_order(tmp_path, lost):
+    """test/production continues with the guide to deploying."""
+    text = readme() + typed(STARTED, start="## Set up a shell") + typed(USING)
+    assert "\nlost=1\n" in text
+    for count in 1001, 2000, 104:
+        assert f"prints {count} " in text
+    printed = follow_guides(text.replace("\nlost=1\n", f"\nlost={lost}\n"), tmp_path)
+    assert "no record was lost" in printed
+
+
+@needs_duckdb
+@pytest.mark.skipif(not FULL, reason="repeats the commands of test_readme_and_guides_in_order; set RUNNEL_FULL")
 def test_getting_started_alone(tmp_path):
-    """The guide's cluster has its own data directories, so only the next test runs that part."""
-    follow_guide(script(STARTED, end="## Run three nodes"), tmp_path)
+    """The guide's cluster has its own data directories, so that part cannot depend on the README."""
+    follow_guides(typed(STARTED, end="## Run three nodes"), tmp_path)
 
 
-@needs_duckdb
-@pytest.mark.parametrize("lost", [1, 2, 3] if os.environ.get("RUNNEL_FULL") else [1])
-def test_getting_started_after_the_readme(tmp_path, lost):
-    text = script("README.md") + script(STARTED, start="## Put and read with the CLI")
-    assert "\nlost=1\n" in text and "prints 2000 " in text
-    follow_guide(text.replace("\nlost=1\n", f"\nlost={lost}\n"), tmp_path)
+@pytest.mark.skipif(not FULL, reason="repeats the commands of test_readme_and_guides_in_order; set RUNNEL_FULL")
+def test_using_streams_alone(tmp_path):
+    follow(typed(STARTED, end="## Put and read with the CLI") + typed(USING), tmp_path)
 
 
 def test_aws_cli():
@@ -153,6 +194,5 @@ while aws athena get-query-execution --query-execution-id $id | grep -E 'QUEUED|
 prints FAILED 'aws athena get-query-execution --query-execution-id $id --query QueryExecution.Status.State --output text'
 aws athena get-query-execution --query-execution-id $id --query QueryExecution.Status.StateChangeReason --output text
 """
-    start = script(STARTED, end="## Put and read with the CLI")
-    printed = follow(f"{start}\nPATH={PROGRAMS}/bin:$PATH\n{text}{rejected}", tmp_path)
+    printed = follow(typed(STARTED, end="## Put and read with the CLI") + text + rejected, tmp_path)
     assert "EXCLUDE" in printed.splitlines()[-1], printed

@@ -2,7 +2,8 @@
 
 The blocks become one bash script, with these changes:
 - Ports are replaced by free ones.
-- `go run` and `go build` use the binary under test, and `go test` does nothing: other steps compile and test.
+- `go run` and `go build` of Runnel use the binary under test, and `go test` does nothing: other steps compile and test.
+- A Go block is saved as main.go. A Python block is saved if its first line is a comment with a file name, and otherwise run.
 - `runnel dev` runs in the background, in place of a second terminal.
 - A command that ends in `# prints TEXT` must print that text. `find` and `aws s3 sync` are retried,
   because delivery is asynchronous. That replaces a `sleep` on a line of its own.
@@ -26,8 +27,9 @@ trap 'echo "failed: $BASH_COMMAND"' ERR
 go() {
   case "$*" in
     "run ./cmd/runnel dev") "$BINARY" dev ;;
-    "build -o bin/runnel ./cmd/runnel") mkdir -p bin && ln -s "$BINARY" bin/runnel ;;
+    "build -o bin/runnel ./cmd/runnel") mkdir -p bin && ln -sf "$BINARY" bin/runnel ;;
     "test ./...") ;;
+    "mod "* | "run .") command go "$@" ;;
     *) return 1 ;;
   esac
 }
@@ -52,8 +54,14 @@ def blocks(page, start="", end=None):
 def script(page, start="", end=None):
     lines = []
     for language, text in blocks(page, start, end):
-        assert language in ("sh", "python"), f"{page}: cannot run a {language} block"
-        lines += map(command, text.splitlines()) if language == "sh" else ["\"$PYTHON\" - <<'PYTHON'", text + "PYTHON"]
+        if language == "sh":
+            lines += map(command, text.splitlines())
+        elif language == "go":
+            lines += ["cat >main.go <<'GO'", text + "GO"]
+        else:
+            assert language == "python", f"{page}: cannot run a {language} block"
+            saved = re.match(r"# (\w+\.py)\n", text)
+            lines += [f"cat >{saved[1]} <<'PYTHON'" if saved else "\"$PYTHON\" - <<'PYTHON'", text + "PYTHON"]
     return "\n".join(lines) + "\n"
 
 
