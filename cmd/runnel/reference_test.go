@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -95,7 +94,8 @@ const referenceIntro = `# CLI reference
 
 <!-- Generated from the commands in cmd/runnel by "make generate". Do not edit. -->
 
-This page describes every command and flag, and ` + "`runnel COMMAND --help`" + ` adds examples. A flag's text names its value in
+This page lists every command and flag. ` + "`runnel COMMAND --help`" + ` and the manual pages add a full description and examples.
+A flag's text names its value in
 capitals or lists its choices; any other flag is a switch, such as ` + "`--wait` or `--wait=off`" + `. Flags that several
 commands share are [listed once](#shared-flags). [The command line](../start/command-line.md) covers configuration, input formats and exit codes.
 
@@ -189,7 +189,7 @@ func writeCommand(b *strings.Builder, cmd *cobra.Command, sets []flagSet) {
 			own, links = rest, append(links, fmt.Sprintf("[%s](#%s)", strings.Fields(set.title)[0], anchor(set.title)))
 		}
 	}
-	parts := []string{cmp.Or(cmd.Long, cmd.Short+".")} // as in the help
+	parts := []string{cmd.Short + "."}
 	if _, arguments, ok := strings.Cut(cmd.Use, " "); ok {
 		parts = slices.Insert(parts, 0, "Arguments: "+arguments)
 	}
