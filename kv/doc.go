@@ -32,5 +32,5 @@
 // key arrive in the order of their revisions. While a stream is missing or rejects records, its
 // events wait; once the outbox is full, transactions that emit to it are rejected.
 //
-// docs/internals/formats/kv.md describes the log commands and rows, and decision 56 the design and its limits.
+// docs/internals/formats/kv.md describes the log commands and rows, and docs/internals/design/kv.md the design.
 package kv

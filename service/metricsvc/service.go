@@ -4,7 +4,7 @@
 // Each node adds the samples that it receives to chunks in its memory. It saves the chunks of custom
 // metrics to the key-value store in batches. Built-in metrics go to files of the node, so that stream traffic
 // needs no key-value store. A query adds up the chunks of all nodes and of the store, where markers show what a
-// node that is gone may not have saved. Decision 62 has the reasons.
+// node that is gone may not have saved. See docs/internals/design/services.md#cloudwatch-metrics.
 package metricsvc
 
 import (

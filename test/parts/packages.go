@@ -14,7 +14,7 @@ import (
 const (
 	module = "github.com/runnel-io/runnel/"
 	// suiteTags selects the test files of every suite.
-	suiteTags = "grpcnotrace,integration,faults,clients,real,release"
+	suiteTags = "grpcnotrace,integration,faults,soak,clients,real,release"
 )
 
 // A goPackage lists the packages of this module that a package and its tests import.

@@ -4,7 +4,7 @@
 // All tables of an account and region share one partition. A write reads its items, evaluates its
 // expressions, and commits items, index entries, counters and change records in one transaction, on
 // the condition that the items and the table definitions are unchanged. See docs/internals/formats/tables.md
-// and decision 60.
+// and docs/internals/design/kv.md#tables.
 package store
 
 import (
