@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the benchmarks behind the published figures, one after another, and writes their output to
-# bin/figures/COMMIT/NAME.log, where COMMIT is the last one that changed more than Markdown. A benchmark that already has
+# bin/figures/COMMIT/NAME.log, where COMMIT is the last one that changed more than documentation. A benchmark that already has
 # a log there is skipped, so an interrupted run can continue. The output of one that fails is kept as NAME.TIME.failed.
 # Needs what `make test-all` needs, jq, 30 GB of disk and an otherwise idle machine.
 # Usage: bench/measure.sh [NAME...]   runs the named benchmarks, or all
@@ -10,8 +10,8 @@ source .ci/env
 
 # Each function that has a name in this list is one benchmark.
 all=(
-	streams json_puts usual sdk_retries delayed baseline
-	kinesalite delivery fanout replay_peers replay replay_cold replay_large replay_tiered latency growth idle failover
+	usual json_puts fanout replay_peers chart streams sdk_retries delayed baseline
+	kinesalite delivery replay replay_cold replay_large replay_tiered latency growth idle failover
 	key_value tables buckets served_buckets sql sql_latency sql_scaling queries trino sensors partitions queues functions jobs video mirrors
 	million_partitions stacks start client console repair generator codecs drills
 )
@@ -22,6 +22,13 @@ delayed() { peers -only delayed-json -rounds 5 -warm 1s -length 4s; }
 
 # Each measurement lasts 30 s, which is how long Linux keeps Kafka's pages dirty. Shorter ones overstate its disk bytes.
 usual() { peers -only usual-200,usual-1000 -rounds 3 -warm 1s -length 10s; }
+
+# Publishes the samples of the four benchmarks before it in the list, and draws the manual's chart from them.
+chart() {
+	jq -s '{machine: .[0].machine, setups: (map(.setups) | add), samples: (map(.samples) | add | map(del(.warmUpSteps)))}' \
+		"$logs"/{usual,json_puts,fanout,replay_peers}.json >docs/reference/benchmarks.json
+	go -C bench/peers run . -rounds 0 -results "$PWD/docs/reference/benchmarks.json" -chart "$PWD/docs/reference/benchmarks.svg"
+}
 
 # The baseline is the same program with --dedup-retries=off.
 sdk_retries() {
@@ -177,7 +184,7 @@ for name; do
 	fi
 done
 
-code=(. ':!*.md')
+code=(. ':!*.md' ':!docs')
 if [ -n "$(git status --porcelain -- "${code[@]}")" ]; then
 	echo "commit your changes first, so that the figures belong to a commit" >&2
 	exit 2
@@ -198,6 +205,7 @@ for name in "${@:-${all[@]}}"; do
 	set -e
 	if [ $status = 0 ]; then
 		mv "$attempt.failed" "$logs/$name.log"
+		[ ! -e "$attempt.json" ] || mv "$attempt.json" "$logs/$name.json"
 		echo "$name took $((SECONDS - began)) s: $logs/$name.log"
 	else
 		echo "$name FAILED after $((SECONDS - began)) s: $attempt.failed"

@@ -28,6 +28,7 @@ type options struct {
 	quick              bool
 	warm, length       time.Duration
 	results, markdown  string
+	chart              string
 	nats, profiles     string
 	warmMax            time.Duration
 	fanOutRate         uint
@@ -60,6 +61,7 @@ func parseOptions(args []string) (o options, err error) {
 	flags.StringVar(&o.profiles, "profiles", "", "save CPU profiles of Runnel's nodes and of this client below `DIR`, for each measurement of Runnel; profiling lowers the rates")
 	flags.StringVar(&o.results, "results", "", "JSON `FILE` to add the samples to; its existing samples are included in the tables")
 	flags.StringVar(&o.markdown, "markdown", "", "also write the results to `FILE` as Markdown")
+	flags.StringVar(&o.chart, "chart", "", "also draw the comparisons with Kafka into `FILE` as SVG")
 	flags.StringVar(&o.nats, "nats", string(atomically), "JetStream batch publishing `MODE`: async, fast or atomic")
 	flags.IntVar(&o.fill, "fill", 1000, "`MEGABYTES` of records that a replay reads, and the largest backlog of a queue")
 	flags.BoolVar(&o.quick, "quick", false, fmt.Sprintf("run only the main comparisons of puts, fan-out, replay and delivery; sets the defaults %q", quickDefaults))
@@ -197,6 +199,15 @@ func (o options) publish(r *results) error {
 		fmt.Fprintf(&setups, "- Cores used by the systems that waited for their turn: %s\n", idle)
 	}
 	fmt.Print(r.Machine, "\n", harness.Text(append(r.tables(), r.targets())...), setups.String())
+	if o.chart != "" {
+		svg, err := r.chart()
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(o.chart, []byte(svg), 0o644); err != nil {
+			return err
+		}
+	}
 	if o.markdown == "" {
 		return nil
 	}
