@@ -68,6 +68,7 @@ def test_readme_begins_with_two_commands():
     assert f"/go{needed}." in install
 
 
+@pytest.mark.skipif(not FULL, reason="compiles the client again; set RUNNEL_FULL")
 def test_readme_go_program(tmp_path):
     """Builds the program in a module of its own, from the caches of the user who runs the test."""
     caches = json.loads(run("go", "env", "-json", "GOCACHE", "GOMODCACHE", "GOFLAGS", "CGO_ENABLED"))
@@ -75,8 +76,8 @@ def test_readme_go_program(tmp_path):
     program = typed("README.md", start="### The Go client", end="### The load tester")
     assert "go mod tidy" in program and "prints 'a book' " in program
     export = shlex.join(["export", *(f"{name}={value}" for name, value in offline.items())])
-    # A list such as "a && b" does not end the script if a fails, but the record would then be missing.
-    follow(f"{typed('README.md', end='### An AWS SDK')}{export}\ncd {shlex.quote(str(ROOT))}\n{program}", tmp_path)
+    program = program.replace("checkout=$PWD", f"checkout={shlex.quote(str(ROOT))}")
+    follow(f"{typed('README.md', end='### An AWS SDK')}{export}\n{program}", tmp_path)
 
 
 def follow_guides(text, directory):
