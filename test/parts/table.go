@@ -310,6 +310,7 @@ var parts = []part{
 		files: []string{
 			"test/production", "test/clients", "test/deploy", "test/real/jobs", "test/real/spark", "examples",
 			"deploy/package", "deploy/seaweedfs", "deploy/compose/seaweedfs.sh",
+			"docs/operations/deploy.md", "docs/start/getting-started.md",
 		},
 	},
 	{

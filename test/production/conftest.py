@@ -1,4 +1,4 @@
-"""The stages share one cluster, and run in this order."""
+"""The stages run in this order. All but the first share one cluster."""
 
 import pytest
 from hosts import NODES, STATE
@@ -6,7 +6,7 @@ from hosts import NODES, STATE
 import cluster
 
 # The SDK suites expect to list only their own resources. The last stage destroys hosts, and then the cluster.
-STAGES = ("test_store", "test_compose_store", "test_sdks", "test_scenarios", "test_operations", "test_host_loss")
+STAGES = ("test_deploy_page", "test_store", "test_compose_store", "test_sdks", "test_scenarios", "test_operations", "test_host_loss")
 
 
 def pytest_collection_modifyitems(items):

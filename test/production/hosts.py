@@ -91,13 +91,22 @@ class Host:
     def install(self, *packages: str) -> None:
         """Installs Debian packages that install.sh has downloaded."""
         files = [self.copy(file) for name in packages for file in (DOWNLOADS / "debs" / name).glob("*.deb")]
-        self.run("dpkg", "--install", *files)
+        self.run("env", "DEBIAN_FRONTEND=noninteractive", "dpkg", "--install", *files)
 
-    def boot(self) -> None:
-        self.control("start")
-        run("ip", "link", "add", self.name, "master", "lan", "up", "type", "veth", "peer", "eth0", "netns", self.pid)
+    def ip(self, *arguments: object) -> None:
+        """Runs ip in the host's network. Process IDs in the arguments are those that the test sees."""
+        run("nsenter", "--net", "--target", self.pid, "ip", *arguments)
+
+    def name_itself(self) -> None:
         self.path("/etc/hosts").write_text(f"127.0.0.1 localhost\n127.0.1.1 {self.name}\n")  # as Debian's installer writes it
-        self.run("sh", "-ec", f"hostname {self.name}; ip address add {self.address}/24 dev eth0; ip link set eth0 up")
+        self.run("hostname", self.name)
+
+    def boot(self, switch: "Host | None" = None) -> None:
+        """Starts the host, and connects it to the network of switch, by default that of SERVICES."""
+        self.control("start")
+        (switch or SERVICES).ip("link", "add", self.name, "master", "lan", "up", "type", "veth", "peer", "eth0", "netns", self.pid)
+        self.name_itself()
+        self.run("sh", "-ec", f"ip address add {self.address}/24 dev eth0; ip link set eth0 up")
 
     def destroy(self) -> None:
         """Ends the host and deletes its disk. Its link goes first, so that no peer is told of a closed connection."""
@@ -109,8 +118,8 @@ NODES = [Host(f"node{n}", f"10.0.0.{n}") for n in (1, 2, 3)]
 SERVICES = Host("services", "10.0.0.10")
 
 
-def create_network() -> None:
-    run("ip", "link", "add", "lan", "up", "type", "bridge")
+def create_network(switch: Host = SERVICES) -> None:
+    switch.ip("link", "add", "lan", "up", "type", "bridge")
     # Without an address of its own, a bridge takes that of a port, and changes it when that host is destroyed.
-    run("ip", "link", "set", "lan", "address", "02:00:00:00:00:10")
-    run("ip", "address", "add", f"{SERVICES.address}/24", "dev", "lan")
+    switch.ip("link", "set", "lan", "address", "02:00:00:00:00:10")
+    switch.ip("address", "add", f"{switch.address}/24", "dev", "lan")

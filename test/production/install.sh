@@ -11,14 +11,15 @@ need pgrep procps
 need ip iproute2
 need chattr e2fsprogs
 need curl curl
+need ssh-keygen openssh-client
 need ffmpeg ffmpeg
 /usr/bin/python3 -c 'import ensurepip, pip' 2>/dev/null || missing+=(python3-venv python3-pip)
-if [ ${#missing[@]} -gt 0 ] || [ ! -d "$to/debs" ]; then
+if [ ${#missing[@]} -gt 0 ] || [ ! -d "$to/debs/sudo" ]; then
 	apt-get update -q
 	apt-get install -qy --no-install-recommends "${missing[@]}"
 fi
-# These would start their services if they were installed on this machine.
-for package in etcd-server etcd-client haproxy; do
+# Only the hosts need these, and most would start their services if they were installed on this machine.
+for package in etcd-server etcd-client haproxy openssh-server sudo; do
 	mkdir -p "$to/debs/$package/partial"
 	compgen -G "$to/debs/$package/*.deb" >/dev/null ||
 		apt-get install -qqy --download-only --reinstall --no-install-recommends -o "Dir::Cache::archives=$to/debs/$package" "$package"
@@ -40,6 +41,12 @@ if ! cmp -s "$pins" "$to/mirror/requirements.txt"; then
 fi
 # The tests of served buckets start nodes of their own, outside the hosts.
 "$to/pip/bin/pip" install -q --disable-pip-version-check --no-index --find-links "$to/mirror/wheels" --upgrade duckdb-cli
+
+# The user of test_deploy_page.py installs what Getting started names.
+if [ ! -d "$to/aws-wheels" ]; then
+	"$to/pip/bin/pip" download -q --disable-pip-version-check --dest "$to/aws-wheels.partial" boto3 awscli
+	mv "$to/aws-wheels.partial" "$to/aws-wheels"
+fi
 
 # The hosts install the JavaScript SDKs from this cache of npm.
 if [ ! -d "$to/sdk" ]; then
