@@ -241,10 +241,7 @@ bench-sql: build ## streaming SQL beside embedded Flink
 	test/real/flink/install.sh
 	$(GO) test -tags grpcnotrace,real -run '^$$' -bench Flink ./service/sqlsvc/internal/compare
 
-bench-soak: build ## three secured nodes for an hour of churn and random faults; RUNNEL_SOAK=10m for another duration
-	$(GO) test -tags grpcnotrace,faults,soak -count=1 -timeout 0 -v -run '^TestSoak' ./test/cluster
-
-growth: build ## puts on six nodes and on three, balance with skewed keys, and the delay of a move
+bench-growth: build ## puts on six nodes and on three, balance with skewed keys, and the delay of a move
 	$(GO) test -tags grpcnotrace,faults -run '^$$' -bench Balancing -benchtime 1x -count 3 -timeout 30m ./test/growth
 
 bench-query: build ## queries beside DuckDB alone, and puts beside queries
