@@ -60,12 +60,10 @@ def readme():
 
 
 def test_readme_begins_with_two_commands():
-    install, run_it, test_it = [text for _, text in blocks("README.md", end="## Examples")]
-    assert shlex.split(run_it, comments=True) == ["go", "run", "./cmd/runnel", "dev"]
-    assert shlex.split(test_it) == ["go", "test", "./..."]
-    assert install == block(STARTED, "go.dev/dl")
+    [(_, commands)] = blocks("README.md", end="## Examples")
+    assert [shlex.split(line, comments=True) for line in commands.splitlines()] == [["go", "run", "./cmd/runnel", "dev"], ["go", "test", "./..."]]
     [needed] = re.findall(r"^go (\d+\.\d+)", (ROOT / "go.mod").read_text(), re.MULTILINE)
-    assert f"/go{needed}." in install
+    assert f"/go{needed}." in block(STARTED, "go.dev/dl")
 
 
 @pytest.mark.skipif(not FULL, reason="compiles the client again; set RUNNEL_FULL")
