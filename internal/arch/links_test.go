@@ -21,8 +21,13 @@ var (
 	notInAnchor   = regexp.MustCompile(`[^\pL\pN_ -]`)
 	// A mention follows no slash, except that of "../": other paths belong to other projects' URLs.
 	pageMention = regexp.MustCompile(`(?:^|[^\w/]|\.\./)(docs/[\w/.-]+\.md(?:#[\w-]+)?)`)
+	// The Debian package installs the manual here.
+	installedMention = regexp.MustCompile(`/usr/share/doc/runnel/([\w/.-]+\.md)`)
 
-	sourceTypes = []string{".go", ".proto", ".py", ".sh", ".java", ".js", ".mjs", ".tf", ".yaml", ".yml", ".json", ".tpl", ".txt", ".conf", ".service", ""}
+	sourceTypes = []string{
+		".go", ".proto", ".py", ".sh", ".java", ".js", ".mjs", ".ts", ".sql", ".tf", ".yaml", ".yml", ".json", ".tpl", ".txt",
+		".conf", ".service", ".timer", "",
+	}
 	skippedDirs = []string{".git", "bin", "node_modules", "target", "testdata", "venv", ".venv", "build", "test-results"}
 )
 
@@ -44,6 +49,7 @@ func TestLinksFindsBrokenOnes(t *testing.T) {
 			"[bad](a.md#comment)", "[bad](#same)", "[bad]: gone.md", "[bad](../../outside.md)",
 		),
 		"main.go": file("// "+dir+"a.md#same, https://example.com/"+dir+"other.md", "// See "+dir+"gone.md."),
+		"x.timer": file("file:///usr/share/doc/runnel/"+"a.md", "file:///usr/share/doc/runnel/"+"gone.md"),
 	})
 	want := []string{
 		dir + "b.md:2: a.md#comment: no such heading",
@@ -51,6 +57,7 @@ func TestLinksFindsBrokenOnes(t *testing.T) {
 		dir + "b.md:4: gone.md: no such file",
 		dir + "b.md:5: ../../outside.md: no such file",
 		"main.go:2: " + dir + "gone.md: no such file",
+		"x.timer:2: " + dir + "gone.md: no such file",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
@@ -142,7 +149,11 @@ func mentions(line string) []string {
 	if !strings.Contains(line, ".md") {
 		return nil
 	}
-	return captures(pageMention, line)
+	found := captures(pageMention, line)
+	for _, page := range captures(installedMention, line) {
+		found = append(found, path.Join("docs", page))
+	}
+	return found
 }
 
 func captures(re *regexp.Regexp, line string) (found []string) {

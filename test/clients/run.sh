@@ -116,7 +116,7 @@ run_suite() {
 	python)
 		# These files and tests do not fit the budget of .ci/run.
 		[ -n "${RUNNEL_FULL:-}" ] || long=(
-			--ignore="$here"/test_{alarms,data_pipeline,events,job_commands,lambda_releases,video_{commands,playback,recovery},workflows}.py
+			--ignore="$here"/test_{alarms,data_pipeline,events,guide_openings,job_commands,lambda_releases,video_{commands,playback,recovery},workflows}.py
 			--deselect="$here"/{test_docs.py::test_s3,test_examples.py::test_{cameras,heart_rates,sensors}}
 			--deselect="$here"/test_{crawlers,lambda}.py::test_three_nodes_and_a_restore
 			--deselect="$here"/{test_glue.py::test_more_partitions,test_warehouse.py::test_scripts}
@@ -125,7 +125,7 @@ run_suite() {
 		[ -n "${RUNNEL_FULL:-}" ] || return 0
 		# The ignored files start their own nodes, so a second run would only repeat the first.
 		step "boto3 and the AWS CLI, nodes: 1" pytest "$here" --ignore="$here"/{alarms,athena,events,kcl,libcurl,queues,retries} \
-			--ignore="$here"/test_{alarms,analytics,analytics_cluster,analytics_strict,athena,bucket_settings,buckets,crawlers,data_pipeline,deny,docs,events,examples,execution_roles,functions,job_commands,jobs,lambda,logs,mappings,parameters,quotas,restart,retries,roles,rolling,served_buckets,stack_files,stacks,strict,video_commands,video_recovery,warehouse,workflows}.py
+			--ignore="$here"/test_{alarms,analytics,analytics_cluster,analytics_strict,athena,bucket_settings,buckets,crawlers,data_pipeline,deny,docs,events,examples,execution_roles,functions,guide_openings,job_commands,jobs,lambda,logs,mappings,parameters,quotas,restart,retries,roles,rolling,served_buckets,stack_files,stacks,strict,video_commands,video_recovery,warehouse,workflows}.py
 		;;
 	queues) # These tests start their own nodes.
 		step "queues with boto3" bin/clients/queues/bin/python -m pytest -q -p no:cacheprovider "$here/queues" test/drift

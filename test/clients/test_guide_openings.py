@@ -15,8 +15,25 @@ pytestmark = [pytest.mark.own_nodes, needs_duckdb]
 AWS_CLI = pathlib.Path(os.environ["RUNNEL_AWS_PYTHON"]).parents[1] / "bin"
 STARTS_A_NODE = re.compile(r"^runnel dev\b.*", re.MULTILINE)
 
-# Guides whose first example needs a cluster or another server are run by the tests of their subject.
-GUIDES: list[str] = []
+# The other guides begin with an example that needs a cluster, root, a download or another server.
+GUIDES = {
+    "start": ["command-line"],
+    "streams": ["using-streams", "compression", "filters", "load-testing", "queues", "quotas", "retries"],
+    "operations": ["backup", "caps", "repair", "restore-stream", "security", "tiering", "undo"],
+    "services/buckets": ["overview"],
+    "services/cloudwatch": ["overview", "alarms", "logs"],
+    "services/delivery": ["overview", "dead-letters", "destinations", "iceberg", "parquet", "processing", "schemas"],
+    "services/functions": ["overview", "async", "triggers"],
+    "services/iam": ["overview", "service-roles"],
+    "services/jobs": ["overview"],
+    "services/kms": ["overview"],
+    "services/parameters": ["overview"],
+    "services/query": ["overview", "crawlers", "functions", "statements", "tables"],
+    "services/sql": ["overview"],
+    "services/stacks": ["overview"],
+    "services/tables": ["overview"],
+    "services/video": ["overview"],
+}
 
 
 def run_opening(page, directory):
@@ -30,6 +47,6 @@ def run_opening(page, directory):
     return follow(shell + example, directory)
 
 
-@pytest.mark.parametrize("page", GUIDES)
+@pytest.mark.parametrize("page", [f"{folder}/{name}.md" for folder, names in GUIDES.items() for name in names])
 def test_opening(page, tmp_path):
     run_opening(f"docs/{page}", tmp_path)
