@@ -10,25 +10,30 @@ source .ci/env
 
 # Each function that has a name in this list is one benchmark.
 all=(
-	usual json_puts fanout replay_peers chart streams sdk_retries delayed baseline
-	kinesalite delivery replay replay_cold replay_large replay_tiered latency growth idle failover
+	kafka streams json_puts sdk_retries delayed baseline
+	kinesalite delivery fanout replay_peers replay replay_cold replay_large replay_tiered latency growth idle failover
 	key_value tables buckets served_buckets sql sql_latency sql_scaling queries trino sensors partitions queues functions jobs video mirrors
 	million_partitions stacks start client console repair generator codecs drills
 )
 
-streams() { peers -quick -length 4s; }
-json_puts() { peers -only batch-json,put-records-json,waiting-json,buffered-json,batch-dense -rounds 3 -warm 1s -length 4s; }
-delayed() { peers -only delayed-json -rounds 5 -warm 1s -length 4s; }
-
-# Each measurement lasts 30 s, which is how long Linux keeps Kafka's pages dirty. Shorter ones overstate its disk bytes.
-usual() { peers -only usual-200,usual-1000 -rounds 3 -warm 1s -length 10s; }
-
-# Publishes the samples of the four benchmarks before it in the list, and draws the manual's chart from them.
-chart() {
-	jq -s '{machine: .[0].machine, setups: (map(.setups) | add), samples: (map(.samples) | add | map(del(.warmUpSteps)))}' \
-		"$logs"/{usual,json_puts,fanout,replay_peers}.json >docs/reference/benchmarks.json
-	go -C bench/peers run . -rounds 0 -results "$PWD/docs/reference/benchmarks.json" -chart "$PWD/docs/reference/benchmarks.svg"
+# The comparisons with which the page begins. This also replaces the manual's chart, and the samples that it is drawn from.
+kafka() {
+	local install=kafka published=docs/reference/benchmarks
+	local flags=(-rounds 3 -warm 1s -systems "Runnel, 3 nodes;Runnel, 3 nodes, producer;Runnel, 3 nodes, quotas;Kafka, defaults;Kafka, fsync")
+	# These measurements last 30 s, which is how long Linux keeps Kafka's pages dirty. Shorter ones overstate its disk bytes.
+	peers "${flags[@]}" -only usual-200,usual-1000 -length 10s
+	peers "${flags[@]}" -only batch-json,waiting-json,buffered-json,batch-dense,fanout,replay-json,replay-json-1000 -length 4s -fill 700 -chart $published.svg
+	jq -c 'del(.samples[].warmUpSteps)' "$attempt.json" >$published.json
 }
+
+streams() { peers -quick -length 4s; }
+
+json_puts() {
+	peers -only batch-json,put-records-json -rounds 3 -warm 1s -length 4s \
+		-systems "Runnel, 3 nodes;Runnel, 3 nodes, producer;Runnel, 3 nodes, compressing producer;Runnel, 3 nodes, strict auth;JetStream, defaults;JetStream, fsync"
+}
+
+delayed() { peers -only delayed-json -rounds 5 -warm 1s -length 4s; }
 
 # The baseline is the same program with --dedup-retries=off.
 sdk_retries() {
@@ -139,9 +144,9 @@ onenode() {
 	.ci/isolated bin/onenode "$@"
 }
 
-# The samples are kept, because the page has ratios that the tables do not print.
+# The samples are kept, because the page has ratios that the tables do not print. $install can name the only peer to install.
 peers() {
-	bench/peers/install.sh
+	bench/peers/install.sh ${install:+"$install"}
 	go -C bench/peers build -o "$PWD/bin/peers/peers" .
 	.ci/isolated bin/peers/peers -results "$attempt.json" -markdown "$attempt.md" "$@"
 }
@@ -205,7 +210,6 @@ for name in "${@:-${all[@]}}"; do
 	set -e
 	if [ $status = 0 ]; then
 		mv "$attempt.failed" "$logs/$name.log"
-		[ ! -e "$attempt.json" ] || mv "$attempt.json" "$logs/$name.json"
 		echo "$name took $((SECONDS - began)) s: $logs/$name.log"
 	else
 		echo "$name FAILED after $((SECONDS - began)) s: $attempt.failed"
