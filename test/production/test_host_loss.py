@@ -1,4 +1,7 @@
-"""Destroys a host with its disk while clients write, and replaces it. Then restores the whole cluster."""
+"""Destroys two hosts in turn with their disks while clients write, and replaces them. Then restores the whole cluster.
+
+Every acknowledged record and object must remain, and be delivered once. Of concurrent conditional writes, one must win. The
+restore runs with a heap limit of 200 MiB."""
 
 import io
 import re

@@ -1,4 +1,4 @@
-"""Delivery and a mirror across the network, a backup, and the doctor."""
+"""Delivery and a mirror across the network, the backup unit with a restored stream, and the doctor."""
 
 import base64
 import contextlib

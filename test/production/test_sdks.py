@@ -1,4 +1,7 @@
-"""The suites of test/clients and test/deploy, against the cluster."""
+"""The suites of test/clients and test/deploy, against the cluster.
+
+They use boto3, the AWS CLI and the SDKs for Go, JavaScript and Java, and deploy with SAM and the CDK. Tests with the marker
+own_nodes are skipped. A fixture that can use either kind of cluster calls nodes.shared."""
 
 import json
 import shutil

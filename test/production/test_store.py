@@ -1,4 +1,7 @@
-"""The promises of docs/operations/seaweedfs.md that hold while all hosts are up."""
+"""The promises of docs/operations/seaweedfs.md that hold while all hosts are up.
+
+One conditional write wins across gateways, writes are synchronous, and every port needs credentials. This stage also runs the
+tests of served buckets, which CI runs against an older SeaweedFS."""
 
 import contextlib
 import http.client
