@@ -1,5 +1,5 @@
 // Package paused defines the metadata document that lists the paused delivery streams and
-// channels. docs/internals/formats/delivery.md describes its format.
+// channels. docs/internals/formats/delivery-documents.md describes its format.
 package paused
 
 import (
