@@ -42,8 +42,8 @@ type secured struct {
 	shards         []types.Shard
 }
 
-// foundSecured starts the set-up, and creates the stream. dirs is as for found.
-func foundSecured(t *testing.T, dirs map[int]string) *secured {
+// foundSecured starts the set-up, and creates the stream. dirs is as for found, and flags are for all nodes.
+func foundSecured(t *testing.T, dirs map[int]string, flags ...string) *secured {
 	t.Helper()
 	runnel := processes.Program{Binary: program(t)}
 	for _, tool := range []string{"nft", "haproxy", "prometheus"} {
@@ -64,6 +64,7 @@ func foundSecured(t *testing.T, dirs map[int]string) *secured {
 			"--grpc-tls-cert", file("server-HOST.crt"), "--grpc-tls-key", file("server-HOST.key"), "--grpc-tls-client-ca", file("ca.crt"),
 			"--http-tls-cert", file("server-HOST.crt"), "--http-tls-key", file("server-HOST.key"),
 		}
+		settings[n] = append(settings[n], flags...)
 	}
 	s.cluster = foundWith(t, dirs, settings)
 

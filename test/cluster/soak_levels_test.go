@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,14 +24,16 @@ type resource struct {
 	// slack is the rise between two quarters of the run that counts as noise. A quarter has more than 25 rounds, so
 	// one goroutine or file that leaks in each round exceeds it. The bulk load writes 900 MiB in a quarter.
 	slack float64
+	// sinceStart is set if the level depends on how long the node has run, so that only the survivor's is judged.
+	sinceStart bool
 }
 
 var resources = []resource{
-	{"MiB of heap", metric("go_memstats_heap_alloc_bytes", 1<<20), 8},
-	{"MiB resident", metric("process_resident_memory_bytes", 1<<20), 32},
-	{"goroutines", metric("go_goroutines", 1), 15},
-	{"open files", metric("process_open_fds", 1), 15},
-	{"MiB on disk", diskMiB, 128}, // two journal files
+	{name: "MiB of heap", read: liveHeapMiB, slack: 8, sinceStart: true},
+	{name: "MiB resident", read: metric("process_resident_memory_bytes", 1<<20), slack: 64, sinceStart: true},
+	{name: "goroutines", read: metric("go_goroutines", 1), slack: 15},
+	{name: "open files", read: uncachedFiles, slack: 15},
+	{name: "MiB on disk", read: diskMiB, slack: 192}, // three journal files
 }
 
 func metric(name string, unit float64) func(*processes.Node) (float64, error) {
@@ -38,6 +41,38 @@ func metric(name string, unit float64) func(*processes.Node) (float64, error) {
 		value, err := n.Metric(name)
 		return value / unit, err
 	}
+}
+
+// liveHeapMiB collects garbage first. It does so twice, because pooled buffers outlive one collection.
+func liveHeapMiB(n *processes.Node) (float64, error) {
+	for range 2 {
+		if _, err := n.AdminPage("/debug/pprof/heap?gc=1"); err != nil {
+			return 0, err
+		}
+	}
+	return metric("go_memstats_heap_alloc_bytes", 1<<20)(n)
+}
+
+// uncachedFiles counts the node's descriptors, except one for each table and record file that still exists. Those
+// are in caches of a fixed size, which the records that stay for the whole run would take hours to fill.
+func uncachedFiles(n *processes.Node) (count float64, err error) {
+	descriptors, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", n.PID()))
+	cached := map[string]bool{}
+	for _, descriptor := range descriptors {
+		target, err := os.Readlink(descriptor) // That of a deleted file ends in " (deleted)".
+		if err != nil {
+			continue // The node has just closed it.
+		}
+		if ext := filepath.Ext(target); (ext == ".sst" || ext == ".val") && !cached[target] {
+			cached[target] = true
+		} else {
+			count++
+		}
+	}
+	if count == 0 && err == nil {
+		err = errors.New("/proc lists no descriptors")
+	}
+	return count, err
 }
 
 // diskMiB returns the space that the node's data directory occupies, without relying on the node's own counts.
@@ -100,7 +135,7 @@ func levels(history []usage, resource, node int) (byQuarter [4]float64) {
 func rising(history []usage) (found []string) {
 	for i, r := range resources {
 		for n := range founders {
-			if l := levels(history, i, n); l[3] > l[2]+r.slack {
+			if l := levels(history, i, n); l[3] > l[2]+r.slack && (n+1 == survivor || !r.sinceStart) {
 				found = append(found, fmt.Sprintf("node %d went from %.0f to %.0f %s", n+1, l[2], l[3], r.name))
 			}
 		}

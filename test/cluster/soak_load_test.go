@@ -21,7 +21,7 @@ import (
 type bulkLoad struct {
 	scope   *scope
 	running sync.WaitGroup
-	stored  int // bytes
+	stored  atomic.Int64 // bytes
 }
 
 func (s *soak) startBulk() *bulkLoad {
@@ -42,7 +42,7 @@ func (s *soak) startBulk() *bulkLoad {
 			results, _ := c.PutBatch(l.scope.Context(), name, records) // Puts fail during faults.
 			for _, r := range results {
 				if r.Err == nil {
-					l.stored += recordBytes
+					l.stored.Add(recordBytes)
 				}
 			}
 			<-ticks
@@ -52,9 +52,20 @@ func (s *soak) startBulk() *bulkLoad {
 }
 
 // stop ends the load, and returns how many bytes were acknowledged.
-func (l *bulkLoad) stop() int {
+func (l *bulkLoad) stop() int64 {
 	l.scope.end()
-	return l.stored
+	return l.stored.Load()
+}
+
+// awaitProgress checks that the load still runs. Without it, disk use would level off whatever the nodes reclaim.
+func (l *bulkLoad) awaitProgress() {
+	want := l.stored.Load() + 1<<20
+	testenv.Within(l.scope, 10*time.Second, "the bulk load puts another MiB", func() error {
+		if missing := want - l.stored.Load(); missing > 0 {
+			return fmt.Errorf("%d bytes are missing", missing)
+		}
+		return nil
+	})
 }
 
 // churn is what one round creates: a stream with a ledger, followers and a consumer group, and a delivery stream.
@@ -66,12 +77,13 @@ type churn struct {
 	delivery *workload.Delivery
 	source   string // the name of the delivery stream and of its source
 	members  *members
+	shards   int // of the ledger's stream, at first
 }
 
 func (s *soak) startChurn(round int) *churn {
-	c := &churn{s: s, scope: newScope(s.t), source: fmt.Sprint("delivered-", round)}
+	c := &churn{s: s, scope: newScope(s.t), source: fmt.Sprint("delivered-", round), shards: 2 + s.random.IntN(7)}
 	c.admin = s.connect(c.scope)
-	c.ledger = workload.StartStream(c.scope, s.all, fmt.Sprint("churn-", round), 2+s.random.IntN(7), s.options...)
+	c.ledger = workload.StartStream(c.scope, s.all, fmt.Sprint("churn-", round), c.shards, s.options...)
 	c.delivery = workload.StartDelivery(c.scope, s.all, c.source, s.buckets, s.options...)
 	c.members = s.startMembers(c.scope, c.ledger.Stream)
 	c.awaitProgress()
@@ -87,15 +99,12 @@ func (c *churn) awaitProgress() {
 func (c *churn) reshard() {
 	var call sync.WaitGroup
 	c.scope.Cleanup(call.Wait)
-	call.Go(func() {
-		if info, err := c.admin.DescribeStream(c.scope.Context(), c.ledger.Stream); err == nil {
-			_, _ = c.admin.UpdateShardCount(c.scope.Context(), c.ledger.Stream, 2*info.OpenShards)
-		}
-	})
+	call.Go(func() { _, _ = c.admin.UpdateShardCount(c.scope.Context(), c.ledger.Stream, 2*c.shards) })
 }
 
 // checkAndDelete checks that the loads have resumed and have lost nothing, and deletes what the round created.
-func (c *churn) checkAndDelete() {
+// It reports whether the reshard took place.
+func (c *churn) checkAndDelete() (resharded bool) {
 	t := c.s.t
 	c.awaitProgress()
 	workload.Must(t, stepTime, c.ledger.Drain)
@@ -119,15 +128,18 @@ func (c *churn) checkAndDelete() {
 		if err := c.admin.DeleteAndPurgeStream(ctx, c.source); err != nil {
 			return err
 		}
-		if _, err := c.admin.WaitActive(ctx, c.ledger.Stream); err != nil {
+		info, err := c.admin.WaitActive(ctx, c.ledger.Stream)
+		if err != nil {
 			return err
 		}
+		resharded = info.OpenShards == 2*c.shards
 		return c.admin.DeleteStream(ctx, c.ledger.Stream)
 	})
 	c.scope.end()
 	if err := os.RemoveAll(c.delivery.Dir); err != nil {
 		t.Error(err)
 	}
+	return resharded
 }
 
 // members is a consumer group of two, which must handle every record at least once.

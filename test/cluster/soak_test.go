@@ -49,7 +49,7 @@ func TestSoak(t *testing.T) {
 	balanced, bulk := s.startLoad(), s.startBulk()
 
 	var history []usage
-	begun := time.Now()
+	begun, resharded := time.Now(), 0
 	for round := 1; time.Since(begun) < length && !t.Failed(); round++ {
 		c := s.startChurn(round)
 		fault, end := s.causeFault()
@@ -58,13 +58,19 @@ func TestSoak(t *testing.T) {
 		time.Sleep(time.Second + upTo(s.random, 20*time.Second))
 		end()
 		balanced.resumed(time.Now())
-		c.checkAndDelete()
+		bulk.awaitProgress()
+		if c.checkAndDelete() {
+			resharded++
+		}
 		s.awaitHealth()
 
 		history = append(history, s.usage(time.Since(begun)))
 		t.Log(history[len(history)-1])
 	}
-	t.Logf("the bulk load put %d MiB", bulk.stop()>>20)
+	t.Logf("the bulk load put %d MiB; %d of %d streams were resharded", bulk.stop()>>20, resharded, len(history))
+	if resharded < len(history)/2 {
+		t.Error("most reshards have failed")
+	}
 	balanced.verify()
 	if t.Failed() {
 		return
@@ -78,7 +84,7 @@ func TestSoak(t *testing.T) {
 }
 
 func startSoak(t *testing.T) *soak {
-	s := &soak{secured: foundSecured(t, nil)}
+	s := &soak{secured: foundSecured(t, nil, "--pprof")} // for liveHeapMiB
 	s.all = processes.Cluster{s.nodes[1], s.nodes[2], s.nodes[3]}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(s.read(filepath.Join(s.certs, "ca.crt"))))

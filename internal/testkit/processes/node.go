@@ -116,7 +116,7 @@ func (n *Node) WaitReady() {
 
 // Ready returns nil if the node's readiness check passes.
 func (n *Node) Ready() error {
-	_, err := n.get("/readyz")
+	_, err := n.AdminPage("/readyz")
 	return err
 }
 
@@ -158,7 +158,7 @@ func (n *Node) CLI() Program { return Cluster{n}.CLI() }
 // Metric returns the sum of the node's series that have the given name and whose labels include all
 // the given ones, such as `state="running"`. It returns an error if there is no such series.
 func (n *Node) Metric(name string, labels ...string) (sum float64, err error) {
-	text, err := n.get("/metrics")
+	text, err := n.AdminPage("/metrics")
 	if err != nil {
 		return 0, err
 	}
@@ -179,7 +179,8 @@ func (n *Node) Metric(name string, labels ...string) (sum float64, err error) {
 // adminClient keeps no connections, because the process at an address changes.
 var adminClient = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 
-func (n *Node) get(path string) (string, error) {
+// AdminPage returns the body of a page at the admin address, or an error unless its status is 200.
+func (n *Node) AdminPage(path string) (string, error) {
 	resp, err := adminClient.Get("http://" + n.Admin + path)
 	if err != nil {
 		return "", err

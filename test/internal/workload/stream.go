@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -97,6 +98,11 @@ func (s *Stream) Check(ctx context.Context) error {
 		})
 		if err != nil {
 			return fmt.Errorf("list the shards through node %d: %w", i, err)
+		}
+		for _, first := range s.shards {
+			if !slices.ContainsFunc(shards, func(listed client.ShardInfo) bool { return listed.ID == first.ID }) {
+				return fmt.Errorf("node %d does not list %s", i, first.ID)
+			}
 		}
 		for _, shard := range shards {
 			if err := duringElections(ctx, func() error { return s.Read(ctx, c, shard) }); err != nil {
