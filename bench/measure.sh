@@ -23,7 +23,7 @@ kafka() {
 	# These measurements last 30 s, which is how long Linux keeps Kafka's pages dirty. Shorter ones overstate its disk bytes.
 	peers "${flags[@]}" -only usual-200,usual-1000 -length 10s
 	peers "${flags[@]}" -only batch-json,waiting-json,buffered-json,batch-dense,fanout,replay-json,replay-json-1000 -length 4s -fill 700 -chart $published.svg
-	jq -c 'del(.samples[].warmUpSteps)' "$attempt.json" >$published.json
+	jq -c --arg commit "${logs##*/}" '{$commit} + del(.samples[].warmUpSteps)' "$attempt.json" >$published.json
 }
 
 streams() { peers -quick -length 4s; }

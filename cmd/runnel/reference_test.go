@@ -189,14 +189,14 @@ func writeCommand(b *strings.Builder, cmd *cobra.Command, sets []flagSet) {
 			own, links = rest, append(links, fmt.Sprintf("[%s](#%s)", strings.Fields(set.title)[0], anchor(set.title)))
 		}
 	}
-	parts := []string{cmd.Short + "."}
+	summary := cmd.Short + "."
 	if _, arguments, ok := strings.Cut(cmd.Use, " "); ok {
-		parts = slices.Insert(parts, 0, "Arguments: "+arguments)
+		summary += " Arguments: `" + arguments + "`"
 	}
+	fmt.Fprintf(b, "\n%s %s\n\n%s\n", heading, cmd.CommandPath(), summary)
 	if len(own) > 0 {
-		parts = append(parts, flagList(own))
+		fmt.Fprintf(b, "\n```text\n%s\n```\n", flagList(own))
 	}
-	fmt.Fprintf(b, "\n%s %s\n\n```text\n%s\n```\n", heading, cmd.CommandPath(), strings.Join(parts, "\n\n"))
 	if len(links) > 0 {
 		fmt.Fprintf(b, "\n%s\n", wrap("Flags: "+strings.Join(links, ", ")+".", ""))
 	}
