@@ -3,7 +3,9 @@ package consumergroup
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/runnel-io/runnel/stream"
@@ -248,8 +250,9 @@ func (g *Group) For(id string, now time.Duration) (d Duty) {
 func (g *Group) planned() map[string][]uint32 {
 	if g.plan == nil {
 		var ready []uint32
+		firstHeld := sync.OnceValue(g.firstHeldExpired)
 		for index := range g.shards {
-			if g.Ready(index) {
+			if g.ready(index, firstHeld) {
 				ready = append(ready, index)
 			}
 		}
@@ -259,13 +262,36 @@ func (g *Group) planned() map[string][]uint32 {
 	return g.plan
 }
 
-// Ready tells whether a shard has something to read, and its parents have nothing more.
-func (g *Group) Ready(index uint32) bool {
+// Ready reports whether a shard has something to read, and its ancestors have nothing more.
+func (g *Group) Ready(index uint32) bool { return g.ready(index, g.firstHeldExpired) }
+
+func (g *Group) ready(index uint32, firstHeldExpired func() uint32) bool {
 	s, there := g.shards[index]
 	if !there || s.Expired || g.finished(index) {
 		return false
 	}
-	return !slices.ContainsFunc(s.Parents, func(p uint32) bool { return !g.Done(p) })
+	if slices.ContainsFunc(s.Parents, func(p uint32) bool { return !g.Done(p) }) {
+		return false
+	}
+	// A parent that has expired unread never waited for its own parents, and a member that still holds one of
+	// those may be handling records that it fetched earlier. The stream forgets the lineage of expired shards,
+	// so every expired shard with a lower index counts as an ancestor. Such shards are being revoked, which
+	// bounds the wait. A shard that has an owner has passed this check, and an unrelated expiry must not stop it.
+	return g.Owner(index) != "" || !slices.ContainsFunc(s.Parents, func(p uint32) bool { return !g.finished(p) && firstHeldExpired() < p })
+}
+
+// firstHeldExpired returns the lowest index of a shard that has expired and still has an owner, or
+// math.MaxUint32 if there is none.
+func (g *Group) firstHeldExpired() uint32 {
+	first := uint32(math.MaxUint32)
+	for _, m := range g.members {
+		for index := range m.owns {
+			if s, there := g.shards[index]; !there || s.Expired {
+				first = min(first, index)
+			}
+		}
+	}
+	return first
 }
 
 func (g *Group) finished(index uint32) bool {

@@ -253,6 +253,29 @@ func TestExpiredParents(t *testing.T) {
 	}
 }
 
+// A member that holds an expired shard may still have records of it, so its grandchild must wait too.
+func TestAShardWaitsForAnExpiredGrandparent(t *testing.T) {
+	grandchild, running := Shard{Index: 2, Parents: []uint32{1}}, Shard{Index: 4, Parents: []uint32{3}}
+	for name, later := range map[string][]Shard{
+		"expired":   {{Index: 0, Expired: true}, {Index: 1, Parents: []uint32{0}, Expired: true}, grandchild, running},
+		"forgotten": {grandchild, running},
+	} {
+		g := New()
+		g.Join(Member{ID: "a", Session: session}, 0)
+		g.SetShards([]Shard{{Index: 0}, {Index: 1, Parents: []uint32{0}}, grandchild, running})
+		g.Learn(Lease{Shard: 0, Epoch: 1, Owner: "a"}, true)
+		g.Learn(Lease{Shard: 4, Epoch: 1, Owner: "a"}, true)
+		g.SetShards(later)
+		if d := g.For("a", 0); len(d.Take) != 0 || g.Ready(2) || len(d.Keep) != 1 || d.Keep[0].Shard != 4 {
+			t.Errorf("%s: while the member holds the grandparent, it gets %+v; it should only keep shard 4", name, d)
+		}
+		g.Holds("a", []Held{{4, 1}}, 1)
+		if d := g.For("a", 1); len(d.Take) != 1 || d.Take[0].Shard != 2 {
+			t.Errorf("%s: after the member has released the grandparent, it gets %+v; it should take shard 2", name, d)
+		}
+	}
+}
+
 // A member keeps a revoked shard for its release timeout, also under an epoch from before a reset.
 func TestARevokedShardStaysUntilTheReleaseTimeout(t *testing.T) {
 	g := New()
