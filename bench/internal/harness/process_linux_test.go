@@ -23,7 +23,9 @@ func TestServersAreMeasuredAndStopped(t *testing.T) {
 			_, err := os.Stat(filepath.Join(dir, "ready"))
 			return err
 		}
-		s, err := Start(t.Context(), ready, script(dir, fmt.Sprintf("trap 'exit %d' TERM; : >ready; while :; do sleep 0.05; done", code)))
+		// The shell works for a while first. In a virtual machine, the kernel can book a very short run as stolen time.
+		const work = "i=0; while [ $i -lt 50000 ]; do i=$((i+1)); done"
+		s, err := Start(t.Context(), ready, script(dir, fmt.Sprintf(work+"; trap 'exit %d' TERM; : >ready; while :; do sleep 0.05; done", code)))
 		if err != nil {
 			t.Fatal(err)
 		}
