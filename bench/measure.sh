@@ -17,12 +17,13 @@ all=(
 )
 
 # The comparisons with which the page begins. This also replaces the manual's chart, and the samples that it is drawn from.
+# $ROUNDS can set another number of rounds.
 kafka() {
 	local install=kafka published=docs/reference/benchmarks
-	local flags=(-rounds 3 -warm 1s -systems "Runnel, 3 nodes;Runnel, 3 nodes, producer;Runnel, 3 nodes, quotas;Kafka, defaults;Kafka, fsync")
+	local flags=(-rounds "${ROUNDS:-3}" -warm 1s -systems "Runnel, 3 nodes;Runnel, 3 nodes, producer;Runnel, 3 nodes, quotas;Kafka, defaults;Kafka, fsync")
 	# These measurements last 30 s, which is how long Linux keeps Kafka's pages dirty. Shorter ones overstate its disk bytes.
 	peers "${flags[@]}" -only usual-200,usual-1000 -length 10s
-	peers "${flags[@]}" -only batch-json,waiting-json,buffered-json,batch-dense,fanout,replay-json,replay-json-1000 -length 4s -fill 700 -chart $published.svg
+	peers "${flags[@]}" -only batch-json,waiting-json,buffered-json,fanout,replay-json,replay-json-1000 -length 4s -fill 700 -chart $published.svg
 	jq -c --arg commit "${logs##*/}" '{$commit} + del(.samples[].warmUpSteps)' "$attempt.json" >$published.json
 }
 
@@ -31,6 +32,7 @@ streams() { peers -quick -length 4s; }
 json_puts() {
 	peers -only batch-json,put-records-json -rounds 3 -warm 1s -length 4s \
 		-systems "Runnel, 3 nodes;Runnel, 3 nodes, producer;Runnel, 3 nodes, compressing producer;Runnel, 3 nodes, strict auth;JetStream, defaults;JetStream, fsync"
+	peers -only batch-dense -rounds 3 -warm 1s -length 4s -systems "Runnel, 3 nodes;Kafka, defaults"
 }
 
 delayed() { peers -only delayed-json -rounds 5 -warm 1s -length 4s; }
