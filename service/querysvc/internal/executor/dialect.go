@@ -74,7 +74,6 @@ func (r *run) locate(query string, err error) string {
 type dialect struct {
 	view      string // "" for the query itself
 	notAthena string // the construct that selected DuckDB's dialect, or ""
-	warning   string // of the compiler
 }
 
 // noteDialect records the choice for EXPLAIN and for the statement's warning.
@@ -83,7 +82,7 @@ func (r *run) noteDialect(view string, text reading) {
 	if text.compiled == nil {
 		d.notAthena = fmt.Sprintf("%.500s", r.locate(text.sql, text.notAthena))
 	} else {
-		d.warning, r.keys = text.compiled.Warning, append(r.keys, text.compiled.Keys...)
+		r.warnings, r.keys = append(r.warnings, text.compiled.Warnings...), append(r.keys, text.compiled.Keys...)
 	}
 	if !slices.Contains(r.dialects, d) {
 		r.dialects = append(r.dialects, d)
@@ -119,9 +118,9 @@ func (r *run) warn(s *duckdb.Session, relation duckdb.Relation) {
 	if len(switched) > 0 {
 		sentences = append(sentences, "In that dialect, functions, casts and operators can give other values than in Athena.")
 	}
-	for _, d := range r.dialects {
-		if d.warning != "" && !slices.Contains(sentences, d.warning) {
-			sentences = append(sentences, d.warning)
+	for _, warning := range r.warnings {
+		if !slices.Contains(sentences, warning) {
+			sentences = append(sentences, warning)
 		}
 	}
 	if r.doubtful != "" {

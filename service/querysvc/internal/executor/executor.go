@@ -89,6 +89,7 @@ type run struct {
 	sink     *heldSink
 	stats    Stats
 	dialects []dialect // of the query and its views
+	warnings []string  // of the compiler, for the same texts
 	keys     []string  // see compile.Result
 	doubtful string    // an object in which Athena may find these keys differently
 }

@@ -61,3 +61,49 @@ func TestSharedJSONCallsGiveTheSameValues(t *testing.T) {
 		}
 	}
 }
+
+func TestWarnsOfReturnedKeysWithCapitals(t *testing.T) {
+	const (
+		columns = " (id int, s string, m map<string,string>, r struct<inner_map:map<string,int>,docs:array<string>>) ROW FORMAT SERDE "
+		openX   = "'org.openx.data.jsonserde.JsonSerDe'"
+	)
+	f := withDuckDB(t)
+	f.put("t/a", `{"ID":1,"s":{"a":"B","c":"{\"inString\":1}"},"m":{"a":"B, C","d":"E=F"},"r":{"Inner_Map":{"a":1},"Docs":[{"a":"B"}]}}
+{"id":2,"s":"Said \"Hello\": {A=1}","m":{}}
+{"id":3,"s":{ "x" : { "a" : 1, "aB" : 1.10 } },"m":{"a":"b","userId":"c"},"r":{"inner_map":{"É":1},"docs":[{"aB":1}]}}`)
+	for _, sql := range []string{
+		"CREATE EXTERNAL TABLE t" + columns + openX + " LOCATION 's3://lake/t'",
+		"CREATE EXTERNAL TABLE exact" + columns + openX + " WITH SERDEPROPERTIES ('case.insensitive'='false') LOCATION 's3://lake/t'",
+		"CREATE VIEW v AS SELECT s AS doc FROM t",
+	} {
+		f.expect(t, f.request(sql), "")
+	}
+	for sql, column := range map[string]string{
+		"SELECT id, s FROM t":                       "s",
+		"SELECT m FROM t":                           "m",
+		"SELECT r FROM t":                           "r",
+		"SELECT r.inner_map FROM t":                 "inner_map",
+		"SELECT r.docs FROM t":                      "docs",
+		"SELECT * FROM v":                           "doc",
+		"SELECT json_extract(s, '$.x') AS x FROM t": "x",
+		"SELECT CAST(m AS json) AS j FROM t":        "j",
+		"SELECT array_agg(m) AS a FROM t":           "a",
+
+		"SELECT * FROM t WHERE id < 3":                        "",
+		"SELECT id, m['userid'], length(s), lower(s) FROM t":  "",
+		"SELECT transform_keys(m, (k, v) -> lower(k)) FROM t": "",
+		"SELECT json_extract_scalar(s, '$.c') FROM t":         "",
+		"SELECT s, m FROM exact":                              "",
+		`SELECT '{"aB":1}', map(ARRAY['A'], ARRAY[1]) FROM t`: "",
+	} {
+		for _, athenaText := range []bool{false, true} {
+			req, sent := f.request(sql), ""
+			req.AthenaText, req.Warn = athenaText, func(text string) { sent = text }
+			out, stats := f.print(t.Context(), req)
+			reported := strings.Count(stats.Warning, `The column "`+column+`" has keys with capitals`) == 1
+			if strings.Contains(out, "error:") || sent != stats.Warning || column != "" && !reported || column == "" && strings.Contains(sent, "Athena") {
+				t.Errorf("%s: got %s with the warnings %q and %q", sql, out, sent, stats.Warning)
+			}
+		}
+	}
+}

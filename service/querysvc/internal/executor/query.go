@@ -41,7 +41,7 @@ func (r *run) attempt(ctx context.Context, sql string, how binding, use func(*du
 		return err
 	}
 	defer session.Close()
-	r.stats, r.dialects, r.keys, r.doubtful = Stats{}, nil, nil, ""
+	r.stats, r.dialects, r.warnings, r.keys, r.doubtful = Stats{}, nil, nil, nil, ""
 	b := &binder{run: r, binding: how, session: session, sources: map[ddl.Name]*source{}}
 	query, err := b.read(ctx, sql, r.store.Database, compile.Options{
 		Parameters: lists.Map(r.Parameters, duckdb.Parameter), Convert: how.convert, Target: how.target, Named: len(how.views) > 0,
@@ -74,7 +74,7 @@ func (r *run) query(ctx context.Context, st *ddl.Query) error {
 			plan = fmt.Sprintf("Files after pruning: %d (%d bytes)\n%s\n%s", r.stats.ScannedFiles, r.stats.ScannedBytes, strings.Join(lists.Map(r.dialects, dialect.explain), "\n"), plan)
 			return r.send(metastore.Lines("Query Plan", plan), err)
 		}
-		return s.Run(ctx, relation, r.sink)
+		return s.Run(ctx, relation, &keySink{run: r, types: relation.Types})
 	})
 }
 

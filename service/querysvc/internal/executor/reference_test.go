@@ -62,3 +62,34 @@ func TestCastThatDropsAZoneIsReported(t *testing.T) {
 		}
 	}
 }
+
+func TestCastThatDropsTheOffsetOfALiteralIsReported(t *testing.T) {
+	const text, warning = "'2026-03-01T10:00:00+02:00'", "drops the offset"
+	f := withDuckDB(t)
+	f.expect(t, f.request("CREATE VIEW fixed AS SELECT CAST("+text+" AS timestamp) AS t"), "")
+	for items, want := range map[string]int{
+		"CAST($t AS timestamp)":                           1,
+		"CAST($t AS timestamp(6))":                        1,
+		"CAST('2026-03-01T10:00:00.5-0530' AS timestamp)": 1,
+		"CAST('2026-03-01T10:00:00Z' AS timestamp)":       1,
+		"date($t)":     1,
+		"t FROM fixed": 1,
+		"CAST($t AS date), t, CAST(now() AT TIME ZONE 'Asia/Tokyo' AS timestamp) FROM fixed": 1,
+		"CAST($t AS timestamp), CAST(now() AT TIME ZONE 'Asia/Tokyo' AS timestamp)":          1,
+
+		"try_cast($t AS timestamp), try(date($t))":                           0,
+		"CAST($t AS timestamp with time zone), from_iso8601_timestamp($t)":   0,
+		"CAST('2026-03-01 10:00:00+02:00' AS timestamp), date('2026-03-01')": 0,
+		"CAST(s AS timestamp) FROM (VALUES '2026-03-01 10:00:00') v(s)":      0,
+	} {
+		sql := "SELECT " + strings.ReplaceAll(items, "$t", text)
+		if out, stats := f.print(t.Context(), f.request(sql)); strings.Contains(out, "error:") || strings.Count(stats.Warning, warning) != want {
+			t.Errorf("%s: got %s with the warning %q", sql, out, stats.Warning)
+		}
+	}
+	req := f.request("SELECT CAST(? AS timestamp)")
+	req.Parameters = []string{text}
+	if out, stats := f.print(t.Context(), req); !strings.Contains(stats.Warning, warning) {
+		t.Errorf("a parameter: got %s with the warning %q", out, stats.Warning)
+	}
+}

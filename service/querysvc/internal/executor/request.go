@@ -43,7 +43,7 @@ type Request struct {
 	// AthenaOnly fails a query or view that is not valid in Athena, instead of running it in DuckDB's dialect.
 	AthenaOnly bool
 
-	// Warn, if set, receives Stats.Warning, before any row unless Trino finds the cause later. It may be called more than once.
+	// Warn, if set, receives Stats.Warning, before any row unless the cause is found later. It may be called more than once.
 	Warn func(text string)
 	// BeforeWrite, if set, is called before the statement stores its first object. An error fails the statement.
 	BeforeWrite func(Write) error

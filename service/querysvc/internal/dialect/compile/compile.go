@@ -61,7 +61,7 @@ type Result struct {
 	Columns  []Column
 	Tables   []Table  // SQL may not use all of them
 	Mentions []string // the columns of tables that SQL uses, as written and in lower case, sorted
-	Warning  string   // see library.Env
+	Warnings []string // see library.Env
 	Keys     []string // see library.Env
 }
 
@@ -96,7 +96,7 @@ func Query(sql string, o Options) (*Result, error) {
 	if err := cmp.Or(c.invalidErr, c.fatalErr, c.unsupportedErr); err != nil {
 		return nil, err
 	}
-	r := &Result{SQL: q.sql, Tables: c.tables, Mentions: slices.Sorted(maps.Keys(c.mentions)), Warning: c.env.Warning}
+	r := &Result{SQL: q.sql, Tables: c.tables, Mentions: slices.Sorted(maps.Keys(c.mentions)), Warnings: c.env.Warnings}
 	r.Keys = slices.Compact(slices.Sorted(slices.Values(c.env.Keys)))
 	for _, column := range q.columns {
 		r.Columns = append(r.Columns, Column{Name: column.name, Type: column.value.Type})

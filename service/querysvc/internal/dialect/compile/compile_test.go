@@ -146,7 +146,7 @@ func TestWarnsOfKeysAsTheyAreSpelled(t *testing.T) {
 		return []Column{{Name: "m", Type: sqltype.MapOf(text, text).Folded(sqltype.Varchar)}}, nil
 	}}
 	for item, want := range map[string]bool{"k": true, "map_keys(m)": true, "k = v": true, "lower(k)": false, "k = 'a'": false, "m['a'], m[k], v": false} {
-		if r, err := Query("SELECT "+item+" FROM t, UNNEST(m) u(k, v)", o); err != nil || (r.Warning != "") != want {
+		if r, err := Query("SELECT "+item+" FROM t, UNNEST(m) u(k, v)", o); err != nil || (r.Warnings != nil) != want {
 			t.Errorf("%s: got %+v, %v", item, r, err)
 		}
 	}

@@ -19,8 +19,8 @@ type Env struct {
 	Now     time.Time // the start of the query
 	// Parsed maps the SQL of each call of json_parse to that of its argument.
 	Parsed map[string]string
-	// Warning is set by a construct for which Athena may give another value than Trino and this compiler.
-	Warning string
+	// Warnings describes the constructs for which Athena may give another result than this compiler.
+	Warnings []string
 	// Keys has the lower-case keys that the query finds in any spelling. "" stands for a computed key.
 	Keys []string
 	// Share is the compiler's part of Shared, or nil.
@@ -44,6 +44,13 @@ func (e *Env) Spend(bytes int) error {
 		return ErrTooComplex
 	}
 	return nil
+}
+
+// Warn adds a text to Warnings, unless it is there already.
+func (e *Env) Warn(text string) {
+	if !slices.Contains(e.Warnings, text) {
+		e.Warnings = append(e.Warnings, text)
+	}
 }
 
 // Variable returns a new name for a lambda's parameter.

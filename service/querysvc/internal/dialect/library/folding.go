@@ -1,7 +1,6 @@
 package library
 
 import (
-	"cmp"
 	"encoding/json"
 	"regexp"
 	"slices"
@@ -45,10 +44,10 @@ func (e *Env) CallWith(name string, clauses Clauses, args ...Value) (Value, erro
 	return e.callWith(name, clauses, args...)
 }
 
-// WarnOfKeys sets the warning if a value that is used as it is spelled is a key, or an array of keys.
+// WarnOfKeys adds a warning if a value that is used as it is spelled is a key, or an array of keys.
 func (e *Env) WarnOfKeys(t *sqltype.Type) {
 	if elementOf(t).Has(sqltype.FoldedKey) {
-		e.Warning = cmp.Or(e.Warning, "The keys of a JSON map keep their letter case. Athena's OpenX SerDe makes them lower case; use lower(key) to get its result.")
+		e.Warn("The keys of a JSON map keep their letter case. Athena's OpenX SerDe makes them lower case; use lower(key) to get its result.")
 	}
 }
 

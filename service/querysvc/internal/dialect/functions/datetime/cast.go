@@ -34,8 +34,8 @@ func convert(b *builder) string {
 		setResult(b, to.Precision, zone{name: cmp.Or(from.Zone, utc.name)})
 	}
 	if b.Explicit && from.Is(sqltype.TimestampTZ) && from.Zone != utc.name && to.Is(sqltype.Timestamp) {
-		b.Warning = "A cast to timestamp keeps the local time of a value with a time zone, as in Trino. Athena may give the time in UTC; " +
-			"to get that, write AT TIME ZONE 'UTC' inside the cast."
+		b.Warn("A cast to timestamp keeps the local time of a value with a time zone, as in Trino. Athena may give the time in UTC; " +
+			"to get that, write AT TIME ZONE 'UTC' inside the cast.")
 	}
 	switch {
 	case from.DuckDB() == b.Result.DuckDB() && min(from.Precision, heldDigits) <= to.Precision:
@@ -78,9 +78,20 @@ const (
 // padding is the white space that Trino trims.
 const padding = `[\s\v\x1c-\x1f\x{1680}\x{2000}-\x{2006}\x{2008}-\x{200a}\x{2028}\x{2029}\x{205f}\x{3000}]*`
 
+var isISOWithOffset = whole(`\s*` + dateText + `T` + clockText + `(?:Z|[-+]\d\d(?::?\d\d)?)\s*`)
+
+// warnOfOffset judges only constants. DuckDB cannot report a row's value without failing the query, and a warning
+// for every column would appear on the many queries whose text has no offset.
+func warnOfOffset(b *builder) {
+	if !b.InTry() && !b.Result.Is(sqltype.TimestampTZ) && isISOWithOffset.MatchString(constantText(b.Args[0])) {
+		b.Warn("A cast of ISO 8601 text to timestamp or date drops the offset, where Athena fails; use from_iso8601_timestamp to keep it.")
+	}
+}
+
 // Outside TRY, textToDate and textToTimestamp also accept the forms that only DuckDB reads, such as
 // ISO 8601. Queries written for earlier releases depend on that, and Trino has no value for them.
 func textToDate(b *builder) string {
+	warnOfOffset(b)
 	text := b.Args[0].SQL
 	if !b.InTry() {
 		return "CAST(" + text + " AS DATE)" // partition pruning recognizes this form
@@ -122,6 +133,7 @@ const plainTimestamp = plainDate + `(?: ` + plainClock + `(?:\.\d{1,6})?)?`
 var isPlainTimestamp = whole(plainTimestamp)
 
 func textToTimestamp(b *builder) string {
+	warnOfOffset(b)
 	text, precision := b.Args[0].SQL, b.Result.Precision
 	plain := moment{round("CAST("+text+" AS TIMESTAMP)", heldDigits, precision), utc}
 	if b.Explicit && isPlainTimestamp.MatchString(constantText(b.Args[0])) {
