@@ -52,10 +52,12 @@ def records(stream: Stream, work: ShardRange) -> Iterator[Json]:
         page = stream.get(work.shard, position, min(_PAGE_RECORDS, work.stop - position), iterator)
         iterator = page.get("NextShardIterator")
         if page["Records"]:
-            if _may_have_skipped(stream, work, position, iterator):
-                report_loss(stream, work.shard.id, work.fail_on_loss)
+            skipped = _may_have_skipped(stream, work, position, iterator)
             position = stream.position_after(work.shard, page)
-            yield from page["Records"] if position <= work.stop else _before_stop(stream, work, page["Records"])
+            in_range = page["Records"] if position <= work.stop else _before_stop(stream, work, page["Records"])
+            if skipped or (not in_range and _end_has_expired(stream, work)):
+                report_loss(stream, work.shard.id, work.fail_on_loss)
+            yield from in_range
             backoff = stream.backoff()
             continue
         # The shard had a record at stop - 1 or later when the range was planned. An empty page means that
@@ -79,6 +81,15 @@ def _may_have_skipped(stream: Stream, work: ShardRange, position: int, next_iter
         return False
     earliest = stream.locate(work.shard, "earliest")
     return earliest.position > position and earliest.issued_ms >= expiry_ms
+
+
+def _end_has_expired(stream: Stream, work: ShardRange) -> bool:
+    """Reports whether the record that marked the end of a range is gone, which a cap can cause at any age.
+
+    A range ends just after the shard's last record or, if a time limits it, at the next record. No other position
+    is known to have had a record, so a range that has lost only its beginning looks like one that begins with a gap.
+    """
+    return stream.locate(work.shard, "earliest").position > work.stop
 
 
 def _before_stop(stream: Stream, work: ShardRange, page: list[Json]) -> list[Json]:

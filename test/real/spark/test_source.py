@@ -145,6 +145,39 @@ def test_records_expire_after_the_batch_is_planned(feed):
         rows(reader, partitions)
 
 
+def test_a_cap_removes_a_planned_batch() -> None:
+    with running("--config", "/dev/null", "--auth", "strict", "--quotas", "off") as node:
+        account = Account(node)
+        behind, current, busy = Feed(account, shards=1), Feed(account, shards=4), Feed(account, shards=1)
+        lagging, reading_all = Query(behind), Query(current)
+        assert behind.put(5) == lagging.batch()
+        assert current.put(20) == sorted(reading_all.batch())
+        behind.put(5)
+        planned = lagging.plan()
+        behind.put(1)
+
+        runnel("cap", "account", account.id, "--size", "1MiB", "--when-full", "expire", "--endpoint", node.grpc)
+        deadline = time.monotonic() + 60
+        while read(behind) or read(current):
+            assert time.monotonic() < deadline, "the cap removed nothing"
+            busy.kinesis.put_record(StreamName=busy.name, PartitionKey="k", Data=random.randbytes(500_000))
+            time.sleep(0.2)
+        runnel("cap", "account", account.id, "--size", "none", "--endpoint", node.grpc)
+
+        later = behind.put(5)
+        with pytest.raises(DataLossError, match="failOnDataLoss"):
+            Query(behind, lagging.offset).batch(planned)
+        lenient = Query(behind, lagging.offset, failOnDataLoss="false")
+        assert [lenient.batch(planned), lenient.batch()] == [[], later]
+
+        # These shards have lost only records that were read, and their positions have gaps.
+        put, got = current.put(7) + current.put(7), []
+        stepping = Query(current, reading_all.offset, maxSecondsPerTrigger="0.001")
+        while (end := stepping.plan()) != stepping.offset:
+            got += stepping.batch(end)
+        assert sorted(got) == sorted(reading_all.batch()) == put
+
+
 def test_records_expire_between_the_pages_of_a_task(account, monkeypatch):
     monkeypatch.setattr(reading, "_PAGE_RECORDS", 5)
     feed = Feed(account, shards=1)
