@@ -136,6 +136,7 @@ func assemble(cfg Config, deps Deps) *Broker {
 	})
 	b.unread = unread.New(b.groups, b.control, b.fetch.Views())
 	b.groups.BeforeCrowdedTrim = b.unread.BeforeCrowdedTrim
+	b.control.BeforeRetentionCut = b.unread.BeforeRetentionCut
 	b.undo = undo.New(b.groups, b.control, b.unread, cfg.ShardLimit)
 	b.groups.HoldsCrowdedTrim = b.undo.HoldsCrowdedTrim
 	b.caps = capping.New(b.groups, b.control, b.unread, b.undo)

@@ -148,6 +148,9 @@ func (svc *Service) finishDeletion(ctx context.Context, s *metadata.Stream) (err
 // changeRetention updates the data groups before the metadata, because the request returns once the
 // metadata has the change.
 func (svc *Service) changeRetention(ctx context.Context, s *metadata.Stream) error {
+	if s.Op.Hours < s.RetentionHours && svc.BeforeRetentionCut != nil {
+		svc.BeforeRetentionCut(ctx, s, s.Op.Hours)
+	}
 	_, err := svc.each(ctx, inAllGroups(s.Shards()), func(shards []*metadata.Shard) shardlog.Command {
 		if s.Settings().Kept.Hours > 0 {
 			return shardlog.KeepShards{Change: keepChange(s), RetentionHours: s.Op.Hours, Shards: shardIDs(shards)}

@@ -36,6 +36,9 @@ type Service struct {
 	// PlaceByLoad, if set before the cluster opens, chooses groups for n new shards. usable maps the
 	// groups that can take them to their numbers of shards. If it returns nil, those numbers decide.
 	PlaceByLoad func(usable map[uint32]int, n int) []uint32
+	// BeforeRetentionCut, if set before the cluster opens, runs before each attempt to give the shards of s
+	// a shorter retention. It must return within a few seconds.
+	BeforeRetentionCut func(ctx context.Context, s *metadata.Stream, hours uint32)
 
 	cfg     Config
 	cluster *cluster.Cluster

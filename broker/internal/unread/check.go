@@ -35,6 +35,9 @@ type place struct {
 
 func (p place) key() readerShard { return readerShard{p.name, p.shard.ID} }
 
+// checkedAgainstRetention is false in a mirror's copy too, whose readers stand by for those of its source.
+func (p place) checkedAgainstRetention() bool { return !p.earlyOnly && !p.shard.Mirror.Copying() }
+
 // startsAt excuses the place from the records that were about to expire when its reader was created.
 func (p place) startsAt(createdMs int64) place {
 	p.sinceMs = max(p.sinceMs, createdMs-p.shard.RetentionMs()+startGraceMs)
@@ -163,7 +166,7 @@ func (svc *Service) handleCheck(ctx context.Context, c checkCall) (cluster.Empty
 	svc.mu.Unlock()
 	var losses []loss
 	check := func(p place, atMs int64) nextRecord {
-		if p.earlyOnly || p.shard.Mirror.Copying() { // the readers of a copy stand by for those of its source
+		if !p.checkedAgainstRetention() {
 			return nextRecord{}
 		}
 		horizonMs := shardstate.Visible(*p.shard).HorizonMs(min(atMs, g.Coalescer.ExpiryMs()))

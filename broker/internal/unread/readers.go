@@ -48,6 +48,8 @@ func (r Readers) Of(streams []stream.StreamID) Readers {
 	}
 }
 
+func (r Readers) empty() bool { return len(r.Readers)+len(r.Groups)+len(r.Unchecked) == 0 }
+
 // AddReaders registers a function that lists a service's readers in the whole cluster, even if the service is
 // disabled. It may return some of them together with an error.
 func (svc *Service) AddReaders(list func(context.Context) ([]caps.Reader, error)) {

@@ -6,7 +6,7 @@
 //
 //   - once a minute, for readers that stand still while retention overtakes them;
 //   - when a member of a consumer group gets a lease, for readers that resume before that;
-//   - before a cap or a nearly full disk removes records early.
+//   - before a shorter retention, a cap or a nearly full disk removes records early.
 //
 // The leader of each data group compares its own shards, and adds what it finds to a metadata document, from
 // which every node reports the alarms. See docs/internals/formats/caps.md.
@@ -77,6 +77,7 @@ func New(groups *shardgroup.Service, ctl *control.Service, views *shardview.Serv
 	cluster.Handle(c, callCheckpoints, svc.handleCheckpoints)
 	cluster.Handle(c, callGroups, svc.handleGroups)
 	cluster.Handle(c, callCheck, svc.handleCheck)
+	cluster.Handle(c, callCut, svc.handleCut)
 	c.Health().Add(svc.conditions)
 	return svc
 }
@@ -208,7 +209,7 @@ func (svc *Service) round(ctx context.Context, periodic bool, leases []lease) er
 		for _, l := range c.Leases {
 			streams = append(streams, l.Shard.Stream)
 		}
-		if c.Of = readers.Of(streams); len(c.Of.Readers)+len(c.Of.Groups)+len(c.Of.Unchecked) == 0 {
+		if c.Of = readers.Of(streams); c.Of.empty() {
 			return nil
 		}
 		_, err := cluster.AtLeader(ctx, svc.cluster, c.Group, callCheck, *c)
