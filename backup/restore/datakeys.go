@@ -14,7 +14,9 @@ import (
 	"github.com/runnel-io/runnel/broker/datakeys"
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/internal/aws/envelope"
+	"github.com/runnel-io/runnel/internal/core/logstore"
 	"github.com/runnel-io/runnel/keyring"
+	"github.com/runnel-io/runnel/stream"
 )
 
 const (
@@ -55,6 +57,18 @@ func (d dataKeys) addStreams(meta *metadata.Machine) {
 	for _, s := range meta.Deleted() { // a deletion can be undone
 		add(s)
 	}
+}
+
+// logStreams returns the streams of log groups. Only their records name data keys that no row has.
+func logStreams(meta *metadata.Machine) map[stream.StreamID]bool {
+	ids := map[stream.StreamID]bool{}
+	meta.All(func(s *metadata.Stream) bool {
+		if logstore.Is(s.Name) {
+			ids[s.ID] = true
+		}
+		return true
+	})
+	return ids
 }
 
 var refInJSON = regexp.MustCompile(`^"purpose":"([a-z0-9 -]{1,31})","wrapped":"([A-Za-z0-9+/=]{1,200})"`)

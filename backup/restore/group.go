@@ -52,6 +52,7 @@ func (b *building) restoreMetadata(ctx context.Context) error {
 	}
 	if b.dryRun {
 		b.keys.addStreams(meta)
+		b.logs = logStreams(meta)
 	}
 	// From here on, records are stored as the cluster's format version stores them.
 	b.version = meta.Topology().Version

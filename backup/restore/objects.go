@@ -87,7 +87,14 @@ func (b *building) restoreObjects(ctx context.Context, res *Result) error {
 
 func (b *building) restoreObject(ctx context.Context, o object) (records uint64, err error) {
 	if b.dryRun {
-		if records, err = o.listed.Verify(ctx, b.From); errors.Is(err, tier.ErrCorrupt) {
+		err = o.listed.Scan(ctx, b.From, func(id stream.ShardID, block stream.Block) error {
+			records += uint64(block.Header().Count)
+			if b.logs[id.Stream] { // Scan expands compressed pages, and the blocks of logs are never compressed
+				b.keys.addRow(block.Encoded())
+			}
+			return nil
+		})
+		if errors.Is(err, tier.ErrCorrupt) {
 			err = fmt.Errorf("%w: %w", backup.ErrDamaged, err)
 		}
 		return records, err

@@ -31,6 +31,7 @@ import (
 	"github.com/runnel-io/runnel/node"
 	"github.com/runnel-io/runnel/node/inspect"
 	"github.com/runnel-io/runnel/storage"
+	"github.com/runnel-io/runnel/stream"
 )
 
 // Config is what a restore is made of. Logger and Progress may be nil.
@@ -284,6 +285,8 @@ type building struct {
 	metaDir string     // "" if fs is in memory
 	dryRun  bool       // bulk rows are not stored; check reads them from the backup
 	keys    dataKeys   // collected by a dry run
+
+	logs map[stream.StreamID]bool // the streams whose tiered records a dry run searches for keys
 
 	store   *storage.Store
 	cluster [16]byte
