@@ -21,6 +21,8 @@ const (
 	storeTimeout = time.Minute
 	// remindInterval is how soon a new planner learns that a shard has ended.
 	remindInterval = 2 * time.Second
+	// warnInterval is the least time between two warnings about the late records of a shard.
+	warnInterval = time.Minute
 )
 
 // copier copies one shard.
@@ -30,7 +32,8 @@ type copier struct {
 	labels   []string
 	failures int // since the last page
 	meter    meter
-	floorMs  int64 // see mirror.Append
+	floorMs  int64     // see mirror.Append
+	warned   time.Time // of late records
 }
 
 func (c *copier) report(edit func(*status.Shard)) { c.Board.EditShard(c.shard.ID, edit) }
@@ -172,6 +175,7 @@ func (c *copier) store(ctx context.Context, page *mirror.Page, last mirror.Place
 		Shard: c.shard.ID, After: last, Records: page.Records, CompleteMs: page.CompleteMs, FloorMs: c.floorMs,
 	})
 	if err == nil {
+		c.reportLate(page.Records)
 		c.floorMs = max(c.floorMs, page.CompleteMs)
 	}
 	if err == nil && len(page.Records) > 0 {
@@ -183,6 +187,26 @@ func (c *copier) store(ctx context.Context, page *mirror.Page, last mirror.Place
 		c.bytes.WithLabelValues(c.labels...).Add(float64(size))
 	}
 	return last, definition.StopIfInvalid(err)
+}
+
+// reportLate counts and logs the stored records that a foreign source showed after the copy had declared their
+// arrival time complete. Their windows may have closed, so the copy orders them at the floor.
+func (c *copier) reportLate(records []mirror.Record) {
+	count, earliestMs := 0, c.floorMs
+	for i := range records {
+		if r := &records[i]; r.Number != "" && r.ArrivedMs < c.floorMs {
+			count, earliestMs = count+1, min(earliestMs, r.ArrivedMs)
+		}
+	}
+	if len(records) > 0 { // adding 0 exports the series, so that its first increase shows
+		c.late.WithLabelValues(c.labels...).Add(float64(count))
+	}
+	if count > 0 && time.Since(c.warned) >= warnInterval {
+		c.warned = time.Now()
+		c.Env.Logger.Warn("a mirror's source showed records late; they are copied, but time windows count them as later",
+			"mirror", c.mirror.Name, "stream", c.stream.Name, "shard", c.shard.ID.Name(),
+			"records", count, "shift", time.Duration(c.floorMs-earliestMs)*time.Millisecond)
+	}
 }
 
 // encrypt prepares the copy for encrypted records. They can precede the planner's next look at the source,

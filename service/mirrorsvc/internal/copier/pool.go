@@ -38,9 +38,9 @@ type Deps struct {
 // Pool runs the copiers of one node.
 type Pool struct {
 	Deps
-	memory         *memory.Share
-	wake           wake.Signal
-	records, bytes *prometheus.CounterVec
+	memory               *memory.Share
+	wake                 wake.Signal
+	records, bytes, late *prometheus.CounterVec
 }
 
 // copiedShard returns how a shard of a mirror's copy is numbered.
@@ -66,11 +66,14 @@ func NewPool(deps Deps) *Pool {
 		Deps: deps, memory: deps.Env.Memory.Share(memory.Mirrors), wake: wake.New(),
 		records: counter("runnel_mirror_copied_records_total", "Records that this node has copied."),
 		bytes:   counter("runnel_mirror_copied_bytes_total", "Bytes of keys and data that this node has copied."),
+		late:    counter("runnel_mirror_late_records_total", "Copied records that the source showed too late for their time window."),
 	}
 }
 
 // Metrics returns the pool's counters.
-func (p *Pool) Metrics() []prometheus.Collector { return []prometheus.Collector{p.records, p.bytes} }
+func (p *Pool) Metrics() []prometheus.Collector {
+	return []prometheus.Collector{p.records, p.bytes, p.late}
+}
 
 // Changed tells the pool that the stored mirrors have changed.
 func (p *Pool) Changed() { p.wake.Notify() }
@@ -192,6 +195,7 @@ func (p *Pool) forget(labels map[stream.StreamID][]string) {
 		if p.copy(id) == nil {
 			p.records.DeleteLabelValues(values...)
 			p.bytes.DeleteLabelValues(values...)
+			p.late.DeleteLabelValues(values...)
 			delete(labels, id)
 		}
 	}
