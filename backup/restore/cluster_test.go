@@ -17,6 +17,7 @@ import (
 	"github.com/runnel-io/runnel/backup/restore"
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/client"
+	"github.com/runnel-io/runnel/internal/host/health"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 	"github.com/runnel-io/runnel/internal/testkit/testnet"
 	"github.com/runnel-io/runnel/node"
@@ -304,6 +305,38 @@ func TestRestoredClusterGoesOn(t *testing.T) {
 		}
 		after.goesOn(t, served)
 		after.readsOn(t, late.seen)
+	})
+}
+
+// A restore loses the records after the backup, but does not issue their positions again.
+func TestReaderFromBeforeARestoreRaisesNoAlarm(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		old, to, lost := start(t, 1, ""), backup.Dir(t.TempDir()), newLedger()
+		old.create(t, "one", 1)
+		m := old.backup(t, to)
+		time.Sleep(2 * time.Second)
+		if err := old.put(t.Context(), lost, "one", "lost", 1, 100); err != nil {
+			t.Fatal(err)
+		}
+		old.stop(t)
+		time.Sleep(2 * time.Second)
+		dir, _ := restored(t, to, m)
+		after := start(t, 1, dir)
+		b := after.nodes[0].Broker()
+		for _, when := range []string{"before", "after"} {
+			for at := range lost.seen {
+				if _, err := b.Iterator(t.Context(), "one", stream.ShardName(0), stream.From{Kind: stream.AfterSequence, Sequence: at.sequence}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if b.Cluster().Health().Counts()[health.SequenceReused] != 0 {
+				t.Fatalf("resuming %s the first new record has raised the alarm", when)
+			}
+			if err := after.put(t.Context(), newLedger(), "one", "fresh", 1, 100); err != nil {
+				t.Fatal(err)
+			}
+		}
 	})
 }
 

@@ -262,6 +262,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lacks log entries that it has acknowledged, as after a disk snapshot. Run 'runnel cluster status'."
 
+      - alert: RunnelSequenceReused
+        expr: max by (kind) (runnel_health_conditions{kind="sequence_reused"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A reader has resumed from a record that its shard does not have, as after a disk snapshot, and skips records. Run 'runnel cluster status'."
+
       - alert: RunnelBucketsUnshared
         expr: max by (kind) (runnel_health_conditions{kind="buckets_unshared"}) > 0
         labels: {severity: warning}

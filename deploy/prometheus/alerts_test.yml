@@ -297,6 +297,7 @@ tests:
       - {series: 'runnel_health_conditions{kind="service_failed", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="memory_short", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="clock_jumped", instance="a"}', values: "1x70"}
+      - {series: 'runnel_health_conditions{kind="sequence_reused", instance="a"}', values: "1x70"}
       - {series: 'runnel_health_conditions{kind="replica_rolled_back", instance="a"}', values: "2x70"}
       - {series: 'runnel_health_conditions{kind="buckets_unshared", instance="a"}', values: "2x70"}
       - {series: 'runnel_peer_link_broken{node="n2", peer="n3", port="7072", instance="a"}', values: "1x70"}
@@ -357,6 +358,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kind: clock_jumped, instance: a}
             exp_annotations: {summary: "The clock of a has jumped forward and hides records. Correct it before they are deleted. Run 'runnel cluster status'."}
+      - alertname: RunnelSequenceReused
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: sequence_reused}
+            exp_annotations: {summary: "A reader has resumed from a record that its shard does not have, as after a disk snapshot, and skips records. Run 'runnel cluster status'."}
       - alertname: RunnelReplicaRolledBack
         eval_time: 65m
         exp_alerts:

@@ -146,7 +146,7 @@ func (svc *Service) iteratorToken(r shardgroup.ShardRef, p stream.Position) stri
 	})
 }
 
-// position returns the position of the next record to read. g is needed only for LATEST and
+// position returns the position of the next record to read. g may be nil, except for LATEST and
 // AT_TIMESTAMP.
 func (svc *Service) position(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, c locateCall) (stream.Position, error) {
 	from := c.From
@@ -162,6 +162,7 @@ func (svc *Service) position(ctx context.Context, r shardgroup.ShardRef, g *shar
 		if err != nil {
 			return 0, err
 		}
+		svc.checkReuse(ctx, r, g, seq)
 		return ownPosition(seq, from.Kind == stream.AfterSequence), nil
 	case stream.AtPosition:
 		return max(from.Position, 1), nil

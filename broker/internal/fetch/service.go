@@ -48,6 +48,7 @@ type Service struct {
 	claims  claims
 	watches watches
 	asked   askedNumbers
+	reused  reuseAlarms
 	ticks   singleflight.Group
 
 	tokens    tokenCache
@@ -73,6 +74,8 @@ func New(groups *shardgroup.Service, quotas *throttle.Service, keys *encryption.
 		views: shardview.New(groups, keys), watches: watches{groups: map[uint32]*watchedGroup{}},
 	}
 	svc.scans.bytesPerSecond = float64(cmp.Or(cfg.FilterRate, scanRatePerCPU*runtime.GOMAXPROCS(0)))
+	svc.reused.startedSec, svc.reused.byStream = c.NowMs()/1000, map[string]reuseAlarm{}
+	c.Health().Add(svc.reuseConditions)
 	svc.tokens.seed = maphash.MakeSeed()
 	if quotas.Enabled() {
 		svc.claims.begun = quota.NewKeyed[claimKey](1)

@@ -17,6 +17,8 @@ const (
 	TierObjectMissing Kind = "tier_object_missing"
 	// ReplicaRolledBack means that a replica lacks log entries that it has acknowledged.
 	ReplicaRolledBack Kind = "replica_rolled_back"
+	// SequenceReused means that a reader has resumed from a position that a later record has got again.
+	SequenceReused Kind = "sequence_reused"
 	// BucketsUnshared means that the nodes do not see the same directory of buckets.
 	BucketsUnshared Kind = "buckets_unshared"
 	// PeerLink means that one node cannot call another directly.
@@ -88,6 +90,8 @@ var Classes = []Class{
 	{Kind: RecordsLost, Check: "damage", Critical: true},
 	{Kind: TierObjectMissing, Check: "tiering", Critical: true},
 	{Kind: ReplicaRolledBack, Check: "replicas", Critical: true, PerNode: true},
+	// The evidence is a number that a reader has sent, and may have made up.
+	{Kind: SequenceReused, Check: "replicas", Tenant: true},
 	{Kind: BucketsUnshared, Check: "buckets"},
 	{Kind: PeerLink, Check: "links"},
 	{Kind: SlowNode, Check: "nodes"},
