@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/xml"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -140,6 +141,34 @@ func TestMetricsOnThreeNodes(t *testing.T) {
 		last.putSample()
 		last.awaitSum(incomingRecords, 2, "not every node has its samples")
 		first.awaitSum(customMetric, 4, "")
+	})
+}
+
+func TestIncompleteMetricListingIsLogged(t *testing.T) {
+	t.Parallel()
+	testnet.Simulate(t, func(t *testing.T) {
+		var logged lockedBuffer
+		nodes := testcluster.StartCluster(t, 3)
+		n, last := &testNode{t: t, Node: nodes[0]}, nodes[2]
+		n.Stop()
+		n.Restart(n.serveAWS, func(cfg *node.Config) { cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil)) })
+		testcluster.Create(t, n.Client(t), "s", 1)
+		n.putRecord()
+		n.awaitSum(incomingRecords, 1, "")
+		warning := "part=cloudwatch nodes=[" + last.ID() + "]"
+		list := func(when string, wantWarnings int) {
+			t.Helper()
+			n.expect(n.request("GET", n.url+cloudWatchAction+"ListMetrics", ""), 200, "IncomingBytes")
+			if got := strings.Count(logged.String(), warning); got != wantWarnings {
+				t.Fatalf("%s, the log has %d warnings, want %d:\n%s", when, got, wantWarnings, logged.String())
+			}
+		}
+		list("while all nodes respond", 0)
+		last.Stop()
+		list("while a node is down", 1)
+		list("after a second listing", 1)
+		time.Sleep(time.Minute)
+		list("a minute later", 2)
 	})
 }
 

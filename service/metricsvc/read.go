@@ -14,7 +14,10 @@ import (
 	"github.com/runnel-io/runnel/stream"
 )
 
-const peerTimeout = 3 * time.Second
+const (
+	peerTimeout   = 3 * time.Second
+	listWarnEvery = time.Minute
+)
 
 // reader reads the whole cluster's metrics for one request.
 //
@@ -115,8 +118,19 @@ func (s *metrics) List(ctx context.Context, f series.Filter) (ids []series.ID, n
 	if len(ids) == 0 && f.After == "" && next == "" && len(r.failed) > 0 && !inStore {
 		return nil, "", stream.Errorf(stream.CodeUnavailable, "No matching metric was found, but node %s did not respond and may have some. Try again.", r.failed[0])
 	}
+	if len(r.failed) > 0 {
+		s.warnOfPartialList(r.failed)
+	}
 	if ids = series.First(ids, f.Limit); len(ids) > limit {
 		return ids[:limit], ids[limit-1], nil
 	}
 	return ids, next, nil
+}
+
+// warnOfPartialList logs what the response of ListMetrics has no field for. Dashboards repeat that call often.
+func (s *metrics) warnOfPartialList(silent []string) {
+	now := s.env.Now()
+	if last := s.listWarned.Load(); (last == nil || now.Sub(*last) >= listWarnEvery) && s.listWarned.CompareAndSwap(last, &now) {
+		s.log.Warn("ListMetrics may have omitted metrics, because nodes did not respond", "nodes", silent)
+	}
 }

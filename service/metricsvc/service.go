@@ -61,6 +61,7 @@ type metrics struct {
 
 	absences       absences
 	embeddedWarned atomic.Pointer[time.Time]
+	listWarned     atomic.Pointer[time.Time]
 	saving         sync.Mutex // keeps the calls of store.Save from overlapping
 
 	saveFailing  bool  // used only by Run

@@ -17,7 +17,7 @@ const pageMetrics = 500
 func (a *api) listMetrics() awsapi.Operation {
 	return awsapi.Operation{
 		Name: "ListMetrics", Doc: "Lists the metrics that have received data in the last two weeks, up to 500 on a page.",
-		Notes: []string{"a metric that exists only in the memory of an unreachable node is not listed; if no other matches, the call fails."},
+		Notes: []string{"metrics that only an unreachable node knows are omitted, with a logged warning; if no other matches, the call fails."},
 		Input: shapes.Structure("ListMetricsInput",
 			shapes.Optional("Namespace", shortName, "selects this namespace"),
 			shapes.Optional("MetricName", shortName, "selects this name"),
