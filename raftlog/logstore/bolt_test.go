@@ -93,6 +93,7 @@ func TestFlippedFile(t *testing.T) {
 	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	page := os.Getpagesize()
+	written := len(bytes.TrimRight(content, "\x00")) // bbolt extends the file ahead of its use
 	found, flips, sparse := 0, 0, testenv.Size(2003, 431)
 	for at := 0; at < len(content); {
 		damaged := bytes.Clone(content)
@@ -104,7 +105,9 @@ func TestFlippedFile(t *testing.T) {
 		if err != nil && !errors.Is(err, storage.ErrCorrupt) {
 			t.Errorf("byte %d: %v", at, err)
 		}
-		flips++
+		if at < written {
+			flips++
+		}
 		if err != nil {
 			found++
 		} else if at/page < 2 && at%page >= 16 && at%page < 80 {
@@ -116,7 +119,7 @@ func TestFlippedFile(t *testing.T) {
 			at += 1 + rng.IntN(sparse)
 		}
 	}
-	t.Logf("%d of %d flips in %d pages were noticed, the others were in unused bytes", found, flips, len(content)/page)
+	t.Logf("%d of %d flips in %d written pages were noticed, the others were in unused bytes", found, flips, written/page+1)
 	if found < flips/4 {
 		t.Error("does the test reach the data?")
 	}
