@@ -1,6 +1,7 @@
 package procpool
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -34,6 +35,7 @@ func TestInstalledSDKs(t *testing.T) {
 	must(t, os.CopyFS(filepath.Join(data, "runnel-sdk"), fstest.MapFS{
 		"python/installed.py":                          {Data: []byte("name = 'installed'")},
 		"nodejs-v2/node_modules/older/index.js":        {Data: []byte("module.exports = 2")},
+		"nodejs/package.json":                          {Data: []byte("{}")},
 		"nodejs/node_modules/@scope/dual/package.json": {Data: []byte(`{"exports": {"./part": {"import": "./a.mjs", "require": "./a.cjs"}}}`)},
 		"nodejs/node_modules/@scope/dual/a.mjs":        {Data: []byte("export default 'esm'")},
 		"nodejs/node_modules/@scope/dual/a.cjs":        {Data: []byte("module.exports = 'cjs'")},
@@ -53,4 +55,10 @@ func TestInstalledSDKs(t *testing.T) {
 	x.expect(f, "@aws-sdk/client-absent", HandlerError, sdkHint)
 	f = x.function("nodejs16.x", "app.mjs", "import version from 'older'; export const handler = async () => version")
 	x.expect(f, "", "", "2")
+
+	// Without a view, the function finds the package.json beside the modules, but may not read it.
+	x = newFixture(t, Config{})
+	x.limits.checkViews = func() error { return errors.ErrUnsupported }
+	f = x.function(nodejs, "app.mjs", "import kind from '@scope/dual/part'; export const handler = async () => kind")
+	x.expect(f, "", "", `"esm"`)
 }

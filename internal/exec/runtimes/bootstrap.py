@@ -216,8 +216,9 @@ def invoke(handler: Any, headers: dict[str, str], body: bytes) -> bytes:
 def report(error: Exception, request_id: str) -> bytes:
     """Logs an error, and returns it in Lambda's format."""
     kind = error.kind if isinstance(error, RuntimeFault) else type(error).__name__
-    frames = traceback.extract_tb(error.__traceback__)
-    stack = traceback.format_list([f for f in frames if f.filename != __file__ and "importlib" not in f.filename])
+    frames = [f for f in traceback.extract_tb(error.__traceback__) if f.filename != __file__ and "importlib" not in f.filename]
+    # As on Lambda, the frames lose their columns, so that no line of markers follows the source.
+    stack = traceback.format_list([(f.filename, f.lineno or 0, f.name, f.line) for f in frames])
     if isinstance(error, RuntimeFault):
         stack = error.stack
     fields = {"errorMessage": str(error), "errorType": kind, "requestId": request_id, "stackTrace": stack}

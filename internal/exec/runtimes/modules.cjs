@@ -15,9 +15,10 @@ function redirect(specifier, context) {
   for (const dir of resolve.paths(specifier) ?? []) {
     if (path.basename(dir) === "node_modules") {
       if (!fs.existsSync(path.join(dir, name))) continue;
-      // Resolving as if from beside the directory keeps the package's "exports" for ES modules.
-      const parentURL = pathToFileURL(path.join(dir, "../")).href;
-      return context.parentURL.startsWith(parentURL) ? null : [specifier, { ...context, parentURL }];
+      if (context.parentURL.startsWith(pathToFileURL(path.join(dir, "../")).href)) return null;
+      // Resolving as if from within the directory keeps the package's "exports" for ES modules. From beside it,
+      // Node.js would first read the package.json there, which the sandbox may deny.
+      return [specifier, { ...context, parentURL: pathToFileURL(path.join(dir, "/")).href }];
     }
     try {
       return [pathToFileURL(resolve(path.join(dir, specifier))).href, context];
