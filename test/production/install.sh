@@ -35,7 +35,7 @@ pins=test/real/spark/requirements.txt
 if ! cmp -s "$pins" "$to/mirror/requirements.txt"; then
 	rm -rf "$to/mirror"
 	/usr/bin/python3 -m venv "$to/pip"
-	"$to/pip/bin/pip" wheel -q --disable-pip-version-check --wheel-dir "$to/mirror/wheels" -r "$pins"
+	"$to/pip/bin/pip" wheel -q --disable-pip-version-check --use-pep517 --wheel-dir "$to/mirror/wheels" -r "$pins"
 	ln -s "$HOME/.m2/repository" "$to/mirror/maven"
 	cp "$pins" "$to/mirror"
 fi
