@@ -22,7 +22,7 @@ OWN_LIMIT = "MemorySize|--job-memory|--query-memory|--function-memory"
 THROTTLED = "no capacity for another invocation"  # on a slow machine, a function waits too long for the others
 
 GREEDY = """
-import mmap, os, threading
+import ctypes, mmap, os, threading
 
 def heap():
     held = []
@@ -45,7 +45,7 @@ def huge_pages():
     threading.Event().wait()
 
 def memory_file():
-    file = os.memfd_create("greedy")
+    file = ctypes.CDLL(None).memfd_create(b"greedy", 0)  # conda-forge builds Python without os.memfd_create
     while True:
         os.write(file, bytes(1 << 20))
 
