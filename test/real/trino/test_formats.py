@@ -52,6 +52,7 @@ def spark(shop, tmp_path):
         "spark.log.level=ERROR", "spark.sql.shuffle.partitions=1", "spark.sql.adaptive.enabled=false", f"java.io.tmpdir={tmp_path}"]
     opened = "java.lang", "java.lang.invoke", "java.net", "java.nio", "java.util", "sun.nio.ch", "sun.util.calendar"
     command = ["java", "-cp", f"{ROOT}/bin/real/spark/*", "-Xmx1g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+               "--sun-misc-unsafe-memory-access=allow",  # as the manual says for Java 25
                *(f"--add-opens=java.base/{p}=ALL-UNNAMED" for p in opened), *(f"-D{s}" for s in settings), f"{ROOT}/test/real/spark/Reader.java"]
     environment = os.environ | shop.environment() | {"SPARK_LOCAL_IP": "127.0.0.1", "SPARK_LOCAL_HOSTNAME": "localhost"}
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=tmp_path, env=environment) as process:
