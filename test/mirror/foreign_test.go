@@ -78,7 +78,7 @@ func thirdParty(binary string) processes.Program {
 func startKinesalite(t testing.TB) *foreign {
 	// Its own command line listens on all addresses.
 	const script = `const [, module, path, port] = process.argv; require(module)({path, shardLimit: 100}).listen(+port, "127.0.0.1")`
-	return spawnForeign(t, "node", "-e", script, installed(t, "mirror/node_modules/kinesalite"), t.TempDir())
+	return spawnForeign(t, installed(t, "mirror/node/bin/node"), "-e", script, installed(t, "mirror/node_modules/kinesalite"), t.TempDir())
 }
 
 func startMoto(t testing.TB) *foreign {

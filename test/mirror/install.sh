@@ -11,6 +11,8 @@ if ! cmp -s bench/peers/npm/package-lock.json "$to/node_modules/.installed"; the
 	npm ci --prefix "$to" --loglevel=error
 	cp "$to/package-lock.json" "$to/node_modules/.installed"
 fi
+# Under Node.js 26, kinesalite sends only the first byte of a response in CBOR.
+[ -x "$to/node/bin/node" ] || micromamba create -y -q -p "$PWD/$to/node" -c conda-forge nodejs=24
 if ! cmp -s test/mirror/requirements.txt "$to/python/requirements.txt"; then
 	python3 -m venv "$to/python"
 	"$to/python/bin/python" -m pip install -q --disable-pip-version-check -r test/mirror/requirements.txt
