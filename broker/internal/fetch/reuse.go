@@ -1,8 +1,8 @@
 package fetch
 
-// This file notices that a node, or a whole cluster, has started from an older copy of its disk. No peer can tell it so, but
-// a reader can: arrival times never decrease within a shard, so all records up to the position in a reader's sequence number
-// arrived by the second in that number. If a later record has such a position, the position was issued twice.
+// This file detects that a single node, or a whole cluster, has started from an older copy of its disk. No peer has newer
+// data then, so the only evidence is a reader's sequence number, which contains a position and an arrival time. Arrival times
+// never decrease within a shard. If a record that arrived later has that position or a lower one, a position was issued twice.
 //
 // A restore and a recovery continue above every position of the lost cluster, so they do not look like this. A reader
 // can make up a number that does. The number is therefore still served, and the alarm is not critical.
@@ -63,7 +63,7 @@ func (svc *Service) checkReuse(ctx context.Context, r shardgroup.ShardRef, g *sh
 }
 
 // isReused reports whether a record that arrived after seq's second has a position up to seq's, or can still get one.
-// It returns false if it cannot tell.
+// It returns false if the shard cannot be searched.
 func (svc *Service) isReused(ctx context.Context, r shardgroup.ShardRef, g *shardgroup.Group, seq stream.Sequence) bool {
 	st, err := svc.state(r, g)
 	if err != nil || st.Mirror != nil || r.Stream.Settings().Mirror.Copied() { // a copy's positions are its source's

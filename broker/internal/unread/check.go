@@ -35,7 +35,8 @@ type place struct {
 
 func (p place) key() readerShard { return readerShard{p.name, p.shard.ID} }
 
-// checkedAgainstRetention is false in a mirror's copy too, whose readers stand by for those of its source.
+// checkedAgainstRetention reports whether a loss to retention raises an alarm. It does not in a mirror's copy,
+// because the readers there are idle until the copy is promoted.
 func (p place) checkedAgainstRetention() bool { return !p.earlyOnly && !p.shard.Mirror.Copying() }
 
 // startsAt excuses the place from the records that were about to expire when its reader was created.

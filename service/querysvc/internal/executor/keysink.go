@@ -9,7 +9,7 @@ import (
 )
 
 // keySink passes a result to the run's sink, and warns of the first value with a key that Athena would make lower
-// case. It judges values because types cannot tell: any string column of an OpenX table may hold an object.
+// case. It inspects the values, because any string column of an OpenX table may hold an object.
 type keySink struct {
 	run     *run
 	types   []*sqltype.Type // see duckdb.Relation
