@@ -160,7 +160,7 @@ cluster: build ## processes in network namespaces: kill -9, partitions, hung and
 	$(GO) test -tags grpcnotrace,faults -count=1 -timeout 45m -v ./test/cluster/...
 
 soak: build ## three secured nodes for an hour of churn and random faults; RUNNEL_SOAK=10m for another duration
-	$(GO) test -tags grpcnotrace,faults,soak -count=1 -timeout 0 -v -run '^TestSoak' ./test/cluster
+	$(GO) test -tags grpcnotrace,faults,soak -count=1 -timeout 0 -v -artifacts -outputdir $(CURDIR)/bin -run '^TestSoak' ./test/cluster
 
 growth: build ## three nodes grow to six and shrink again under load; fetches boto3 and the Kinesis Client Library
 	test/clients/install.sh kcl3

@@ -77,15 +77,20 @@ func uncachedFiles(n *processes.Node) (count float64, err error) {
 
 // diskMiB returns the space that the node's data directory occupies, without relying on the node's own counts.
 func diskMiB(n *processes.Node) (mib float64, err error) {
-	err = filepath.Walk(n.Dir, func(_ string, info fs.FileInfo, err error) error {
+	err = walkFiles(n.Dir, func(_ string, bytes int64) { mib += float64(bytes) / (1 << 20) })
+	return mib, err
+}
+
+// walkFiles calls visit with the space that each file and directory in dir occupies.
+func walkFiles(dir string, visit func(path string, bytes int64)) error {
+	return filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
 		if err == nil {
-			mib += float64(info.Sys().(*syscall.Stat_t).Blocks) * 512 / (1 << 20)
+			visit(path, info.Sys().(*syscall.Stat_t).Blocks*512)
 		} else if errors.Is(err, fs.ErrNotExist) { // The node has just removed the file.
 			return nil
 		}
 		return err
 	})
-	return mib, err
 }
 
 // usage is what the nodes use between two rounds.
@@ -105,6 +110,25 @@ func (s *soak) usage(at time.Duration) usage {
 		}
 	}
 	return u
+}
+
+// saveEvidence writes the survivor's heap profile and the sizes of its files, so that a rise can be traced without
+// another run. `go tool pprof -diff_base` compares the profiles of two rounds.
+func (s *soak) saveEvidence(round int) {
+	node := s.nodes[survivor]
+	heap, err := node.AdminPage("/debug/pprof/heap")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	var sizes strings.Builder
+	err = walkFiles(node.Dir, func(path string, bytes int64) {
+		fmt.Fprintln(&sizes, bytes, strings.TrimPrefix(path, node.Dir))
+	})
+	prefix := filepath.Join(s.t.ArtifactDir(), fmt.Sprintf("round-%03d", round))
+	err = errors.Join(err, os.WriteFile(prefix+".pprof", []byte(heap), 0o644), os.WriteFile(prefix+".files", []byte(sizes.String()), 0o644))
+	if err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 func (u usage) String() string {

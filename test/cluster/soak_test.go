@@ -66,6 +66,7 @@ func TestSoak(t *testing.T) {
 
 		history = append(history, s.usage(time.Since(begun)))
 		t.Log(history[len(history)-1])
+		s.saveEvidence(round)
 	}
 	t.Logf("the bulk load put %d MiB; %d of %d streams were resharded", bulk.stop()>>20, resharded, len(history))
 	if resharded < len(history)/2 {
