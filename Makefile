@@ -109,7 +109,7 @@ test-real: build ## tests against Trino, Superset, Spark, Iceberg, Hadoop, Joda,
 	$(GO) test -tags grpcnotrace,real -count=1 -p 1 -timeout 60m -v $(ISOLATED) ./test/real/... ./service/sqlsvc/internal/learn ./service/sqlsvc/internal/compare
 	test/real/pytest.sh trino spark superset triggers video
 
-test-release: build ## compatibility with the releases: Go API, protobuf, flags, data, mixed clusters
+test-release: build console/node_modules/.package-lock.json ## compatibility with the releases: Go API, protobuf, flags, data, mixed clusters
 	$(GO) test -tags grpcnotrace,release -count=1 -timeout 90m -v ./test/release/...
 
 # With cgo, Pebble would compile a C library for zstd that the shipped binary does not use.

@@ -44,7 +44,8 @@ func TestProtobufFindsPlantedBreaks(t *testing.T) {
 // new tree's buf.yaml.
 func diffProtobuf(t *testing.T, old, new string) breaks {
 	t.Helper()
-	out, err := buf("breaking", new, "--against", old).CombinedOutput()
+	buf := filepath.Join(root, "console", "node_modules", ".bin", "buf") // "make test-release" installs it
+	out, err := exec.Command(buf, "breaking", new, "--against", old).CombinedOutput()
 	const foundBreaks = 100 // buf's exit code
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == foundBreaks {
 		return strings.Split(strings.TrimSpace(string(out)), "\n")
@@ -53,15 +54,4 @@ func diffProtobuf(t *testing.T, old, new string) breaks {
 		t.Fatalf("buf breaking: %v\n%s", err, out)
 	}
 	return nil
-}
-
-// buf returns a command that runs the buf of "make tools", or else the one in
-// $PATH. If neither exists, the command first compiles buf, which takes minutes.
-func buf(args ...string) *exec.Cmd {
-	for _, name := range []string{filepath.Join(root, "bin", "tools", "buf"), "buf"} {
-		if path, err := exec.LookPath(name); err == nil {
-			return exec.Command(path, args...)
-		}
-	}
-	return exec.Command("go", append([]string{"run", "github.com/bufbuild/buf/cmd/buf@v1.76.0"}, args...)...)
 }
