@@ -18,6 +18,8 @@ import jmespath
 from botocore.exceptions import ClientError
 
 APPS = pathlib.Path(__file__).with_name("apps")
+# A trigger on another node may run a function's old code for this long after an update; see docs/services/functions/overview.md.
+STALE_SECONDS = 1
 
 
 def eventually(check):
@@ -62,6 +64,7 @@ class Application:
     def send_record(self):
         """Checks that the current release processes a new record with its role, and returns the record."""
         record, tables = uuid.uuid4().hex, self.client("dynamodb")
+        time.sleep(STALE_SECONDS)
         self.client("kinesis").put_record(StreamName=f"{self.name}-orders", PartitionKey="key", Data=record)
         try:
             item = eventually(lambda: tables.get_item(TableName=f"{self.name}-seen", Key={"id": {"S": record}}).get("Item"))
