@@ -112,23 +112,25 @@ func (s *soak) usage(at time.Duration) usage {
 	return u
 }
 
-// saveEvidence writes the survivor's heap profile and the sizes of its files, so that a rise can be traced without
-// another run. `go tool pprof -diff_base` compares the profiles of two rounds.
+// saveEvidence writes the survivor's heap profile, its metrics and the sizes of its files, so that a rise can be traced
+// without another run. `go tool pprof -diff_base` compares the profiles of two rounds.
 func (s *soak) saveEvidence(round int) {
 	node := s.nodes[survivor]
-	heap, err := node.AdminPage("/debug/pprof/heap")
-	if err != nil {
-		s.t.Fatal(err)
+	save := func(kind, text string, err error) {
+		path := filepath.Join(s.t.ArtifactDir(), fmt.Sprintf("round-%03d.%s", round, kind))
+		if err := errors.Join(err, os.WriteFile(path, []byte(text), 0o644)); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+	for kind, page := range map[string]string{"pprof": "/debug/pprof/heap?gc=1", "metrics": "/metrics"} {
+		text, err := node.AdminPage(page)
+		save(kind, text, err)
 	}
 	var sizes strings.Builder
-	err = walkFiles(node.Dir, func(path string, bytes int64) {
+	err := walkFiles(node.Dir, func(path string, bytes int64) {
 		fmt.Fprintln(&sizes, bytes, strings.TrimPrefix(path, node.Dir))
 	})
-	prefix := filepath.Join(s.t.ArtifactDir(), fmt.Sprintf("round-%03d", round))
-	err = errors.Join(err, os.WriteFile(prefix+".pprof", []byte(heap), 0o644), os.WriteFile(prefix+".files", []byte(sizes.String()), 0o644))
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	save("files", sizes.String(), err)
 }
 
 func (u usage) String() string {
