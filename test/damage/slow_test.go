@@ -4,6 +4,7 @@ package damage
 
 import (
 	"bytes"
+	"errors"
 	"path"
 	"runtime/debug"
 	"slices"
@@ -54,6 +55,29 @@ func TestSharedTableIsRebuiltAfterLongVerifications(t *testing.T) {
 		}
 		slow.Store(false)
 		c.verifyWhole()
+	})
+}
+
+// A replica is erased only after another node has verified its own copy. However long that takes, the rebuild
+// that follows is progress, and a verification must wait for it.
+func TestVerificationWaitsForARebuildThatBeginsLate(t *testing.T) {
+	var slow atomic.Bool
+	slowPeers := func(cfg *node.Config) {
+		if cfg.Broker.Advertised.Peer != cfg.Join[0] {
+			cfg.FS = faultfs.HookReads(cfg.FS, slowScrub(&slow))
+		}
+	}
+	simulate(t, 3, current, slowPeers, func(c *cluster) {
+		c.put(100)
+		time.Sleep(2 * time.Second)
+		each(c.nodes, func(m *member) { c.check(m.store().Flush()) })
+		slow.Store(true)
+		time.AfterFunc(40*time.Second, func() { slow.Store(false) })
+		c.nodes[0].broker().Quarantine(1, errors.New("its state is wrong"))
+		began := time.Now()
+		if repaired := c.verifyWhole(); repaired != 1 || time.Since(began) < 40*time.Second {
+			c.t.Errorf("%d repairs after %v, want 1 after the slow verification", repaired, time.Since(began))
+		}
 	})
 }
 

@@ -240,7 +240,8 @@ func (s *Service) settle(ctx context.Context, group uint32) (findings []damage.F
 				continue
 			}
 			err := s.attempt(ctx, e.Subject, nil)
-			if err == nil || errors.Is(err, ledger.ErrUnderWay) && s.catchingUp(uint32(e.Number)) {
+			// The start of a rebuild is progress too. It follows another node's verification, which can outlast giveUpAfter.
+			if err == nil || errors.Is(err, ledger.ErrUnderWay) && (!e.Erased || s.catchingUp(uint32(e.Number))) {
 				progressed = time.Now()
 			}
 			lost[e.Subject] = errors.Is(err, ledger.ErrLost) || err != nil && s.alone(raftlog.MetadataGroup)
