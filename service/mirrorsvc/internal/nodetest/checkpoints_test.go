@@ -170,3 +170,22 @@ func TestVerifyComparesThePositionsOfSQLApplications(t *testing.T) {
 		b.wantConsumers("SQL application app in this cluster 6+0  \n")
 	})
 }
+
+// A shard whose records have all expired shows the copy only its starting number, but a checkpoint can be far greater.
+func TestPromotionOutnumbersTheCheckpointOfAnEmptyShard(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		b, aws := w.site(1), w.modelSource(awsmodel.Options{Numbers: awsmodel.Published}, 1)
+		checkpoint := aws.stream.Shards()[0].Start + "00000"
+		aws.lease(0, checkpoint)
+		w.check(b.tryMirror("m", aws.spec))
+		b.awaitStatus("m", "the lease is not held back", func(m *runnelv1.Mirror) bool {
+			return m.GetLeaseTables()[0].GetLeases() == 1 && m.GetLeaseTables()[0].GetHeldBack() == 0
+		})
+		b.wantConsumers("lease table app 1+0  \n")
+		b.promote("m", false)
+		b.put("s", 1)
+		if got := b.shownAfter(0, checkpoint); len(got) != 1 || mirror.CompareNumbers(got[0], checkpoint) <= 0 {
+			t.Errorf("after checkpoint %s, a reader gets %v", checkpoint, got)
+		}
+	})
+}

@@ -53,12 +53,49 @@ func (p *planner) secureCheckpoints(ctx context.Context, m *definition.Mirror) e
 			if err := unresolved(final, result); err != nil {
 				return fmt.Errorf("%w; if that lasts, correct or delete the lease", err)
 			}
+			if err := p.outnumberCheckpoints(ctx, st.Name, local, known[table]); err != nil {
+				return err
+			}
 		}
 		if m.Phase != definition.Draining {
 			return nil
 		}
 		return p.proveStandby(ctx, m, st, local, resolver)
 	})
+}
+
+// outnumberCheckpoints keeps the numbers of a promoted stream above the checkpoints of shards without a copied record.
+// A promotion goes by the starting number of such a shard, and would reject a checkpoint that is much longer.
+func (p *planner) outnumberCheckpoints(ctx context.Context, name string, local *definition.Copy, all []leases.Checkpoint) error {
+	mirrors := p.env.Broker.Mirrors()
+	described, err := mirrors.Describe(ctx, local.Name)
+	if err != nil {
+		return err
+	}
+	starts := map[uint32]string{}
+	for _, sh := range described.Shards {
+		starts[sh.Index] = sh.StartNumber
+	}
+	for _, c := range all {
+		if start := starts[c.Shard]; c.Stream != name || !c.HasNumber() || start == "" || len(c.Value) <= len(start) {
+			continue
+		}
+		progress, err := mirrors.Progress(ctx, local.ID, c.Shard)
+		if err != nil {
+			return err
+		}
+		if len(progress) == 0 || progress[0].Last.Position != 0 {
+			continue
+		}
+		prefix, ok := mirror.PrefixAbove(c.Value)
+		if !ok {
+			return fmt.Errorf("the checkpoint of lease %.200q leaves no room for greater sequence numbers; set it to TRIM_HORIZON, because its shard has no records", c.Lease)
+		}
+		if err := mirrors.(mirror.Numbering).RaiseNumberPrefix(ctx, local.ID, prefix); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // proveStandby compares the consumers of a drained stream. Its follower has ended, but applications may
