@@ -7,7 +7,7 @@ import "time"
 //
 // Lingering pays only if calls keep arriving meanwhile. Callers that each wait for their response stop arriving
 // once all of them are queued, and every further moment lowers their rate. The proposer therefore judges each
-// wait by its second half. If no call came in it, lingering stops, and is tried again less and less often.
+// wait by when its last call came. After a wait in vain, lingering stops, and is tried again less and less often.
 const (
 	// maxLinger is the longest wait of any call.
 	maxLinger = 30 * time.Millisecond
@@ -21,6 +21,11 @@ const (
 	// Once callsForGap calls are queued, a silence of silentGaps mean gaps between them ends the wait.
 	callsForGap = 4
 	silentGaps  = 3
+
+	// A wait has paid if a call came in its second half, and was in vain if all came in its first eighth. Between
+	// those, it takes doubtfulWaits to count as one in vain: with three random arrivals per wait, a quarter of the
+	// waits have an empty second half by chance, and the growing pauses would then cover much of the time.
+	doubtfulWaits = 3
 
 	// After waits in vain, the pauses are 0, firstPause, and then four times longer each, up to maxPause.
 	firstPause = 100 * time.Millisecond
@@ -47,6 +52,7 @@ type linger struct {
 	trial   time.Time // when the next call may be held to find that out
 	resume  time.Time // the end of the pause
 	pause   time.Duration
+	doubts  int // doubtful waits in a row
 }
 
 // arrived notes a call whose batches have so many bytes. If others is set, some call is unanswered.
@@ -89,12 +95,14 @@ func (l *linger) remaining(now time.Time) time.Duration {
 
 // proposed judges the wait that an entry has ended. Calls that did not fit into it keep the deadline.
 func (l *linger) proposed(now time.Time, tookAll bool) {
-	switch {
+	switch arriving, waited := l.last.Sub(l.first), now.Sub(l.first); {
 	case !l.held:
-	case l.last.Sub(l.first) > now.Sub(l.first)/2:
-		l.pause = 0
+	case arriving > waited/2:
+		l.pause, l.doubts = 0, 0
+	case arriving > waited/8 && l.doubts+1 < doubtfulWaits:
+		l.doubts++
 	default:
-		l.resume = now.Add(l.pause)
+		l.resume, l.doubts = now.Add(l.pause), 0
 		l.pause = min(max(4*l.pause, firstPause), maxPause)
 	}
 	if l.held = false; tookAll {

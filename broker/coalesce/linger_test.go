@@ -70,6 +70,32 @@ func TestIndependentWideCallsShareEntries(t *testing.T) {
 	})
 }
 
+// The pauses grow quickly, so chance must not set them off. A short run can be lucky.
+func TestRandomArrivalsRarelyPauseTheLingering(t *testing.T) {
+	const calls = 200_000
+	var (
+		l       linger
+		entries int
+		now     = time.Unix(0, 0)
+		wide    = make([]Batch, 30)
+		rng     = testenv.Rand(t)
+	)
+	for range calls {
+		next := now.Add(time.Duration(rng.ExpFloat64() * float64(10*time.Millisecond)))
+		if !l.deadline.IsZero() {
+			if due := now.Add(l.remaining(now)); !due.After(next) {
+				l.proposed(due, true)
+				entries++
+			}
+		}
+		now = next
+		l.arrived(now, 1, wide, true)
+	}
+	if entries > calls*3/10 { // without any pause, four calls would share an entry
+		t.Errorf("%d calls took %d entries", calls, entries)
+	}
+}
+
 func TestSinglePutsNeverLinger(t *testing.T) {
 	withTraffic(t, func(tr *traffic) {
 		tr.offer(300, 1)
