@@ -22,9 +22,9 @@ const (
 	callsForGap = 4
 	silentGaps  = 3
 
-	// A wait has paid if a call came in its second half, and was in vain if all came in its first eighth. Between
-	// those, it takes doubtfulWaits to count as one in vain: with three random arrivals per wait, a quarter of the
-	// waits have an empty second half by chance, and the growing pauses would then cover much of the time.
+	// A wait is useful if a call came in its second half, in vain if all came in its first eighth, and otherwise
+	// doubtful. Only doubtfulWaits of those in a row count as a wait in vain. With three random arrivals per wait, a
+	// quarter of the waits have an empty second half by chance, and the growing pauses would cover much of the time.
 	doubtfulWaits = 3
 
 	// After waits in vain, the pauses are 0, firstPause, and then four times longer each, up to maxPause.
