@@ -189,3 +189,28 @@ func TestPromotionOutnumbersTheCheckpointOfAnEmptyShard(t *testing.T) {
 		}
 	})
 }
+
+// The length of a model's numbers depends on its seed, and differs between shards.
+func TestCheckpointsOfAnyLengthResolveAfterAPromotion(t *testing.T) {
+	for seed := range uint64(12) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *world) {
+				b, aws := w.site(1), w.modelSource(awsmodel.Options{Seed: seed}, 3)
+				for _, r := range aws.fill(30, 10, time.Hour, 30*time.Hour) {
+					aws.lease(r.Shard, r.Number)
+				}
+				live := aws.stream.Put("b", nil)
+				aws.lease(live.Shard, live.Number)
+				aws.PutItems("second", awsmodel.Lease(awsmodel.ShardID(live.Shard), live.Number))
+				aws.spec.LeaseTables = append(aws.spec.LeaseTables, "second")
+				w.check(b.tryMirror("m", aws.spec))
+				b.awaitStatus("m", "no lease is held back", func(m *runnelv1.Mirror) bool {
+					return m.GetLeaseTables()[0].GetLeases() == 3 && m.GetLeaseTables()[0].GetHeldBack() == 0
+				})
+				b.wantConsumers("lease table app 3+0  \n")
+				b.promote("m", false)
+				b.wantConsumers("lease table app in this cluster 3+0  \n", "lease table second in this cluster 1+0  \n")
+			})
+		})
+	}
+}

@@ -16,29 +16,30 @@ import (
 )
 
 // secureCheckpoints copies the lease tables of a planned promotion, and returns an error unless every
-// checkpoint of the streams that it covers resolves in the copy.
+// checkpoint of the streams that it covers resolves in the copy. It returns the checkpoints of the source's tables.
 // Until a Runnel source has been drained, a checkpoint may be ahead.
-func (p *planner) secureCheckpoints(ctx context.Context, m *definition.Mirror) error {
+func (p *planner) secureCheckpoints(ctx context.Context, m *definition.Mirror) (original []leases.Checkpoint, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	known := map[string][]leases.Checkpoint{}
 	for _, table := range m.Spec.LeaseTables {
 		result, _, err := p.copyTable(ctx, m, p.source, table)
 		if err != nil && !errors.Is(err, leases.ErrMoved) {
-			return err
+			return nil, err
 		}
 		cfg, err := p.LeaseCopy(ctx, m, p.source, table)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		local, err := leases.ReadLocal(ctx, cfg)
 		if err != nil {
-			return err
+			return nil, err
 		}
+		original = append(original, result.Checkpoints...)
 		known[table] = append(result.Checkpoints, local.Checkpoints...)
 	}
 	final := m.Phase == definition.Draining || m.Runnel == nil
-	return eachStream(ctx, m.Promoting(), func(ctx context.Context, st *definition.Stream) error {
+	return original, eachStream(ctx, m.Promoting(), func(ctx context.Context, st *definition.Stream) error {
 		local := p.store.Copy(m, st.Name)
 		if local == nil || st.Stop != nil { // a stopped copy will never get further
 			return nil
@@ -53,9 +54,6 @@ func (p *planner) secureCheckpoints(ctx context.Context, m *definition.Mirror) e
 			if err := unresolved(final, result); err != nil {
 				return fmt.Errorf("%w; if that lasts, correct or delete the lease", err)
 			}
-			if err := p.outnumberCheckpoints(ctx, st.Name, local, known[table]); err != nil {
-				return err
-			}
 		}
 		if m.Phase != definition.Draining {
 			return nil
@@ -64,38 +62,48 @@ func (p *planner) secureCheckpoints(ctx context.Context, m *definition.Mirror) e
 	})
 }
 
-// outnumberCheckpoints keeps the numbers of a promoted stream above the checkpoints of shards without a copied record.
-// A promotion goes by the starting number of such a shard, and would reject a checkpoint that is much longer.
-func (p *planner) outnumberCheckpoints(ctx context.Context, name string, local *definition.Copy, all []leases.Checkpoint) error {
-	mirrors := p.env.Broker.Mirrors()
-	described, err := mirrors.Describe(ctx, local.Name)
-	if err != nil {
-		return err
-	}
-	starts := map[uint32]string{}
-	for _, sh := range described.Shards {
-		starts[sh.Index] = sh.StartNumber
-	}
-	for _, c := range all {
-		if start := starts[c.Shard]; c.Stream != name || !c.HasNumber() || start == "" || len(c.Value) <= len(start) {
-			continue
+// outnumberCheckpoints raises the number prefix of each copy that has a checkpoint with more digits than any number
+// that the copy has seen. Such a checkpoint's record has expired, and the promoted stream would reject it.
+//
+// A prefix cannot be lowered, and the copy rejects foreign numbers above it. So this must be the last step before a
+// promotion commits. It must not be used with a Runnel source, whose own numbers would change.
+func (p *planner) outnumberCheckpoints(ctx context.Context, m *definition.Mirror, all []leases.Checkpoint) error {
+	return eachStream(ctx, m, func(ctx context.Context, st *definition.Stream) error {
+		var longest leases.Checkpoint
+		for _, c := range all {
+			if c.Stream == st.Name && c.HasNumber() && !c.HeldBack && mirror.CompareNumbers(c.Value, longest.Value) > 0 {
+				longest = c
+			}
 		}
-		progress, err := mirrors.Progress(ctx, local.ID, c.Shard)
-		if err != nil {
+		local := p.store.Copy(m, st.Name)
+		if longest.Value == "" || local == nil || st.Stop != nil {
+			return nil
+		}
+		if seen, err := p.digitsSeen(ctx, local); err != nil || len(longest.Value) <= seen {
 			return err
 		}
-		if len(progress) == 0 || progress[0].Last.Position != 0 {
-			continue
-		}
-		prefix, ok := mirror.PrefixAbove(c.Value)
+		prefix, ok := mirror.PrefixAbove(longest.Value)
 		if !ok {
-			return fmt.Errorf("the checkpoint of lease %.200q leaves no room for greater sequence numbers; set it to TRIM_HORIZON, because its shard has no records", c.Lease)
+			return fmt.Errorf("the checkpoint of lease %.200q leaves no room for greater sequence numbers; correct or delete the lease", longest.Lease)
 		}
-		if err := mirrors.(mirror.Numbering).RaiseNumberPrefix(ctx, local.ID, prefix); err != nil {
-			return err
-		}
+		return p.env.Broker.Mirrors().(mirror.Numbering).RaiseNumberPrefix(ctx, local.ID, prefix)
+	})
+}
+
+// digitsSeen returns the length of the longest foreign number that a copy knows.
+func (p *planner) digitsSeen(ctx context.Context, local *definition.Copy) (digits int, _ error) {
+	described, err := p.env.Broker.Mirrors().Describe(ctx, local.Name)
+	if err != nil {
+		return 0, err
 	}
-	return nil
+	for _, sh := range described.Shards {
+		digits = max(digits, len(sh.StartNumber), len(sh.EndNumber))
+	}
+	progress, err := p.env.Broker.Mirrors().Progress(ctx, local.ID)
+	for _, sh := range progress {
+		digits = max(digits, len(sh.Copied.Number))
+	}
+	return digits, err
 }
 
 // proveStandby compares the consumers of a drained stream. Its follower has ended, but applications may

@@ -11,6 +11,7 @@ import (
 
 	"github.com/runnel-io/runnel/internal/core/mirror"
 	"github.com/runnel-io/runnel/service/mirrorsvc/internal/definition"
+	"github.com/runnel-io/runnel/service/mirrorsvc/internal/leases"
 	"github.com/runnel-io/runnel/stream"
 )
 
@@ -104,10 +105,14 @@ func (p *planner) finishCatchingUp(ctx context.Context, m *definition.Mirror) er
 		return err
 	}
 	// A table that cannot be copied must show before a source is stopped.
-	if err := p.copyFinalLeases(ctx, m); err != nil {
+	checkpoints, err := p.copyFinalLeases(ctx, m)
+	if err != nil {
 		return err
 	}
-	return p.checkCaughtUp(ctx, m) // those calls took time
+	if err := p.checkCaughtUp(ctx, m); err != nil || m.Runnel != nil { // those calls took time
+		return err
+	}
+	return p.outnumberCheckpoints(ctx, m, checkpoints)
 }
 
 // CheckNumbers fails with CodeInvalidArgument if a copy could not issue greater sequence numbers than its source.
@@ -136,14 +141,14 @@ func (p *planner) withRemaining(promoting *definition.Mirror) *definition.Mirror
 }
 
 // copyFinalLeases copies the lease tables of a promotion. A multi-stream table can also name other streams.
-func (p *planner) copyFinalLeases(ctx context.Context, promoting *definition.Mirror) error {
+func (p *planner) copyFinalLeases(ctx context.Context, promoting *definition.Mirror) ([]leases.Checkpoint, error) {
 	m := *promoting
 	m.Streams = p.current().Streams
 	return p.secureCheckpoints(ctx, &m)
 }
 
 func (p *planner) finishDraining(ctx context.Context, m *definition.Mirror, followers map[string]*follower) error {
-	if err := p.copyFinalLeases(ctx, m); err != nil {
+	if _, err := p.copyFinalLeases(ctx, m); err != nil {
 		return err
 	}
 	if err := p.env.Broker.Cluster().ReadBarrier(ctx); err != nil {
