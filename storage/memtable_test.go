@@ -1,8 +1,10 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
 )
@@ -44,12 +46,22 @@ func TestCacheBesideMemtables(t *testing.T) {
 	if err := s.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 {
-		if _, ok := read(t, s, "row0"); !ok {
-			t.Fatal("a row is lost")
+	// A compaction that ends between two reads replaces the cached table, so only reads without one are judged.
+	var hits int64
+	testenv.Within(t, time.Minute, "the compactions end", func() error {
+		before := dbOf(s).Metrics()
+		for range 2 {
+			if _, ok := read(t, s, "row0"); !ok {
+				t.Fatal("a row is lost")
+			}
 		}
-	}
-	if hits := s.Metrics().CacheHits; hits == 0 {
+		after := dbOf(s).Metrics()
+		if hits = after.BlockCache.Hits - before.BlockCache.Hits; after.Compact.NumInProgress > 0 || after.Compact.Count != before.Compact.Count {
+			return errors.New("a compaction has overlapped the reads")
+		}
+		return nil
+	})
+	if hits == 0 {
 		t.Error("what was just read is not in the cache")
 	}
 }
