@@ -4,6 +4,7 @@ package main
 
 import (
 	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/runnel-io/runnel/cmd/runnel/internal/cli"
@@ -41,6 +42,16 @@ func TestQueryCommand(t *testing.T) {
 	u.expect("query --from 1h ^FROM orders^", cli.ExitUsage, "need --stream")
 	u.expect("query --stream orders --to soon ^FROM orders^", cli.ExitUsage, "--to: invalid time")
 	u.expect("query SHOW TABLES", cli.ExitUsage, "in quotes")
+
+	// The header gets only the first warning. The second query has one from its text, and a later one from its rows.
+	u.putS3("/lake/docs/a", `{"doc":{"Key":1}}`)
+	u.expect(query+"^CREATE EXTERNAL TABLE docs (doc string) ROW FORMAT SERDE 'org.openx.data.jsonserde.JsonSerDe' LOCATION 's3://lake/docs/'^", cli.ExitOK)
+	for _, sql := range []string{"SELECT doc FROM docs", "SELECT doc, CAST('2026-03-01T10:00:00+02:00' AS timestamp) FROM docs"} {
+		o := call(t, "", "query", "--region", "eu-west-1", "--database", "shop", "--key", u.keyFile, sql)
+		if strings.Count(o.err, "has keys with capitals") != 1 || strings.Count(o.err, "drops the offset") != strings.Count(sql, "CAST") {
+			t.Errorf("%s: each warning must be printed once, got %q", sql, o.err)
+		}
+	}
 
 	narrow := newAWSUser(t, n, `{"Effect":"Allow","Action":["athena:*","glue:Get*","s3:ListBucket"],"Resource":"*"}`, "--for-account", "222222222222")
 	narrow.expect(query+"^FROM sales^", cli.ExitFailed, "s3:GetObject")

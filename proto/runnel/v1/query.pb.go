@@ -466,6 +466,7 @@ type QuerySummary struct {
 	// What a statement in a warehouse did, such as CREATE TABLE or COPY.
 	Command string `protobuf:"bytes,8,opt,name=command,proto3" json:"command,omitempty"`
 	// Where a statement in a warehouse may have another result than in Redshift. A script gets each kind once.
+	// For other queries, the warnings that the header "runnel-warning" lacks.
 	Warnings      []string `protobuf:"bytes,9,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

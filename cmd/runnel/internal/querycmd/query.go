@@ -177,10 +177,17 @@ func (q *batchQuery) runOne(ctx context.Context, c *client.Client, req *runnelv1
 		return err
 	}
 	warn()
+	q.printWarnings(s)
 	if cli.Terminal(q.Err) {
 		fmt.Fprintln(q.Err, "--", describe(s))
 	}
 	return nil
+}
+
+func (q *batchQuery) printWarnings(s *runnelv1.QuerySummary) {
+	for _, warning := range s.GetWarnings() {
+		fmt.Fprintln(q.Err, "warning:", warning)
+	}
 }
 
 func describe(s *runnelv1.QuerySummary) string {

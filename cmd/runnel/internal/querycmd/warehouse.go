@@ -40,9 +40,7 @@ func (q *batchQuery) runScript(ctx context.Context, c *client.Client, args []str
 		case cli.Terminal(q.Err) || strings.HasPrefix(s.GetCommand(), "COPY ("): // it has skipped rows
 			fmt.Fprintf(q.Err, "-- %s: %s\n", s.GetCommand(), describe(s))
 		}
-		for _, warning := range s.GetWarnings() {
-			fmt.Fprintln(q.Err, "warning:", warning)
-		}
+		q.printWarnings(s)
 	}
 }
 

@@ -37,14 +37,15 @@ func (s *Server) run(req *runnelv1.RunQueryRequest, call runnelv1.QueryService_R
 		return err
 	}
 	if records != nil {
-		records.Warn = warnOnce(call)
+		records.Warn = (&headerWarning{call: call}).offer
 	}
+	warning := &headerWarning{call: call}
 	id, stats, err := s.Queries.Run(ctx, execution.Request{
 		Request: executor.Request{
 			Caller:   executor.Caller{Realm: realm, Authorize: authorizer(ctx), Probe: prober(ctx)},
 			Database: req.GetDatabase(), SQL: req.GetSql(), Parameters: req.GetParameters(), Stream: records,
 			ReadOnly: req.GetReadOnly() || req.GetSkipHistory(), // every change shows in the history
-			Warn:     warnOnce(call),
+			Warn:     warning.offer,
 		},
 		WorkGroup: req.GetWorkgroup(), SkipHistory: req.GetSkipHistory(),
 	}, out)
@@ -57,16 +58,33 @@ func (s *Server) run(req *runnelv1.RunQueryRequest, call runnelv1.QueryService_R
 	out.pending.Summary = &runnelv1.QuerySummary{
 		Id: id, Rows: out.rows, Truncated: out.truncated, ElapsedMs: uint64(time.Since(began).Milliseconds()),
 		ScannedFiles: uint64(stats.ScannedFiles), ScannedBytes: uint64(stats.ScannedBytes), WrittenRows: uint64(stats.WrittenRows),
+		Warnings: warning.unsent(stats.Warning),
 	}
 	return out.flush()
 }
 
-// warnOnce returns a function that adds the first text it receives to the call's warnings.
-func warnOnce(call runnelv1.QueryService_RunQueryServer) func(text string) {
-	var once sync.Once
-	return func(text string) {
-		once.Do(func() { _ = call.SetHeader(metadata.Pairs(wire.Warning, headerValue(text))) }) // fails only if the call has ended
+// headerWarning sends a warning in the call's header, so that even a client that stops reading gets it.
+type headerWarning struct {
+	call runnelv1.QueryService_RunQueryServer
+	once sync.Once
+	sent string
+}
+
+// offer sends the first text that it receives, unless the header has already gone with the first rows.
+func (w *headerWarning) offer(text string) {
+	w.once.Do(func() {
+		if w.call.SetHeader(metadata.Pairs(wire.Warning, headerValue(text))) == nil {
+			w.sent = text
+		}
+	})
+}
+
+// unsent returns what the header lacks of a finished query's warning, which grows at its end.
+func (w *headerWarning) unsent(final string) []string {
+	if rest := strings.TrimSpace(strings.TrimPrefix(final, w.sent)); rest != "" {
+		return []string{validText(rest)}
 	}
+	return nil
 }
 
 // headerValue escapes all but printable ASCII, because gRPC drops other headers. It keeps the value within
