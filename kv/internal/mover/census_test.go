@@ -1,6 +1,7 @@
 package mover
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -128,4 +129,19 @@ func TestRepairAfterARecovery(t *testing.T) {
 			t.Fatalf("repairs remain: %+v", again)
 		}
 	})
+}
+
+func TestAFencedSlotIsReopenedBesideASilentGroupOnlyIfTheTableIsCurrent(t *testing.T) {
+	const slot = 0 // begins in group 1
+	for _, current := range []bool{true, false} {
+		c := newCensus(4)
+		c.missing = errors.New("group 5 has no leader")
+		c.reports[1].Slots[slot] = rowform.Slot{Phase: rowform.Fenced, Epoch: 1}
+		if current { // otherwise a recovery has kept the table from before the move
+			c.table, _ = c.table.Next(1)
+		}
+		if r := c.repairs(); (len(r.steps) > 0) != current {
+			t.Errorf("the table is current: %v; got the steps %+v", current, r.steps)
+		}
+	}
 }

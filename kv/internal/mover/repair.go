@@ -53,6 +53,11 @@ func (m *Mover) repair(ctx context.Context, c census) (changed bool, err error) 
 }
 
 func (c census) repairs() (r repairs) {
+	// A table that is older than a group may lack a move to a silent group. Any repair would also advance the table's
+	// epoch and so hide that, which is why all of them wait.
+	if c.missing != nil && c.nextEpoch() > c.table.Epoch()+1 {
+		return r
+	}
 	for slot := range uint32(rowform.Slots) {
 		routed := c.table.Group(slot)
 		if _, responded := c.reports[routed]; !responded {
