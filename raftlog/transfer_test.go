@@ -6,10 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"maps"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -342,44 +339,6 @@ func TestPowerCutsOfSenders(t *testing.T) {
 	}
 }
 
-// copyAlive copies a directory as it is at one moment: again if files came, went or
-// grew meanwhile.
-func copyAlive(to, from string) error {
-	for range 50 {
-		before, err := listing(from)
-		if err == nil {
-			err = os.CopyFS(to, os.DirFS(from))
-		}
-		after, err2 := listing(from)
-		if err = errors.Join(err, err2); err == nil && maps.Equal(before, after) {
-			return nil
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		if err := os.RemoveAll(to); err != nil {
-			return err
-		}
-	}
-	return errors.New("the directory changes all the time")
-}
-
-// listing is the sizes of the files below a directory.
-func listing(dir string) (map[string]int64, error) {
-	sizes := map[string]int64{}
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		info, err := d.Info()
-		if err == nil {
-			sizes[path] = info.Size()
-		}
-		return err
-	})
-	return sizes, err
-}
-
 // TestKilledAmidInstallation is for the log that has a file of its own: it still
 // has its entries when the state is the new one.
 func TestKilledAmidInstallation(t *testing.T) {
@@ -396,7 +355,7 @@ func TestKilledAmidInstallation(t *testing.T) {
 	killed := make(chan error, 9)
 	c.fault = func(point fault.Point, _ uint32) {
 		if point == fault.InstallFlushed {
-			killed <- copyAlive(left, dir)
+			killed <- testenv.CopyLive(left, dir)
 		}
 	}
 	p.startFollower(c)

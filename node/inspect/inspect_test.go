@@ -113,7 +113,7 @@ func put(t *testing.T, n *node.Node, records int) {
 
 func copyDir(t *testing.T, to, from string) {
 	t.Helper()
-	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
+	if err := testenv.CopyLive(to, from); err != nil {
 		t.Fatal(err)
 	}
 }
