@@ -35,7 +35,7 @@ func TestASlowMetadataLeaderDeniesNothingThatAFollowerHasShown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withTrio(t, func(t *testing.T, c trio) {
 				leader, followers := c.roles(raftlog.MetadataGroup)
-				c.OnFault.Store(new(func(p *simcluster.Process, at fault.Point) {
+				c.OnFault.Store(new(func(p *simcluster.Process, at fault.Point, _ uint32) {
 					if p.Broker == leader && at == fault.ApplyBegun {
 						time.Sleep(500 * time.Millisecond)
 					}
@@ -60,7 +60,7 @@ func TestAStalledMetadataLeaderHoldsUpNoOtherNodesBarrier(t *testing.T) {
 	withTrio(t, func(t *testing.T, c trio) {
 		leader, followers := c.roles(raftlog.MetadataGroup)
 		resume := make(chan struct{})
-		c.OnFault.Store(new(func(p *simcluster.Process, at fault.Point) {
+		c.OnFault.Store(new(func(p *simcluster.Process, at fault.Point, _ uint32) {
 			if p.Broker == leader && at == fault.ApplyBegun {
 				<-resume
 			}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/runnel-io/runnel/broker/metadata"
+	"github.com/runnel-io/runnel/internal/core/floordoc"
 	"github.com/runnel-io/runnel/internal/lib/fault"
 	"github.com/runnel-io/runnel/internal/testkit/simcluster"
 	"github.com/runnel-io/runnel/internal/testkit/testenv"
@@ -59,7 +60,7 @@ func (p *process) move(ctx context.Context) error {
 func (w *world) once(point fault.Point, f func(*simcluster.Process)) (done chan struct{}) {
 	var passed atomic.Bool
 	done = make(chan struct{})
-	w.OnFault.Store(new(func(p *simcluster.Process, at fault.Point) {
+	w.OnFault.Store(new(func(p *simcluster.Process, at fault.Point, _ uint32) {
 		if at == point && !p.Dead.Load() && !passed.Swap(true) {
 			f(p)
 			close(done)
@@ -298,6 +299,38 @@ func TestATableFromBeforeTheMoveIsRepaired(t *testing.T) {
 		_, err := p.cluster.ProposeMetadata(t.Context(), &metadata.SetDocument{Name: table.Name, Version: table.Version})
 		check(t, err)
 		powerCycle(t, w)
+		if item := get(t, w.at(0), "k"); item.Revision != revision {
+			t.Errorf("got %+v, want revision %d", item, revision)
+		}
+		check(t, eventually("drop the spare copy", w.noSpareCopies))
+	})
+}
+
+// Metadata from the middle of a move looks like that of an aborted move, as long as the target does not respond.
+func TestARecoveredClusterWaitsForTheTargetOfAMove(t *testing.T) {
+	inWorld(t, &world{size: 1, kv: Config{groups: 2}}, func(t *testing.T, w *world) {
+		p := w.at(0)
+		commit(t, p, put("k", "old"))
+		var kept *metadata.Document
+		fenced := w.once(fault.KVFenced, func(*simcluster.Process) { kept, _ = p.cluster.Metadata().Document("kv/routes") })
+		check(t, eventually("move", p.move))
+		<-fenced
+		revision, target := commit(t, p, put("k", "new")), p.groupOf("p")
+
+		table, _ := p.cluster.Metadata().Document(kept.Name)
+		name, floor := floordoc.Encode(1)
+		for _, doc := range []*metadata.SetDocument{{Name: name, Value: floor}, {Name: table.Name, Version: table.Version, Value: kept.Value}} {
+			_, err := p.cluster.ProposeMetadata(t.Context(), doc)
+			check(t, err)
+		}
+		resume := time.Now().Add(10 * time.Second) // the target has no leader until then
+		w.OnFault.Store(new(func(_ *simcluster.Process, at fault.Point, group uint32) {
+			if at == fault.VoteSynced && group == target {
+				time.Sleep(time.Until(resume))
+			}
+		}))
+		powerCycle(t, w)
+		time.Sleep(time.Until(resume))
 		if item := get(t, w.at(0), "k"); item.Revision != revision {
 			t.Errorf("got %+v, want revision %d", item, revision)
 		}

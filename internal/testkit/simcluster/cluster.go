@@ -47,7 +47,7 @@ type Cluster struct {
 	DiskFull  atomic.Bool
 	Snapshots atomic.Int64 // installed in groups that hold neither metadata nor shards
 	// OnFault, if set, is called at every fault point that a process passes.
-	OnFault atomic.Pointer[func(*Process, fault.Point)]
+	OnFault atomic.Pointer[func(p *Process, at fault.Point, group uint32)]
 
 	cfg     Config
 	skipped atomic.Int64

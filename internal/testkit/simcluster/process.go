@@ -73,7 +73,7 @@ func (c *Cluster) Start(n *Node) (err error) {
 		Dir: "data", FS: fs, MemtableBytes: 512 << 10, BlockCacheBytes: 1 << 20, OnFatal: broken, FreeBytes: c.freeBytes,
 		Fault: func(at fault.Point, group uint32) {
 			if hook := c.OnFault.Load(); hook != nil {
-				(*hook)(p, at)
+				(*hook)(p, at, group)
 			}
 			if at == fault.InstallRestored && int(group) > c.cfg.DataGroups {
 				c.Snapshots.Add(1)
