@@ -361,17 +361,37 @@ func TestCopierAndVerifyKeepTheirPlaceAmongEmptyPages(t *testing.T) {
 	})
 }
 
+// gatewayTo returns the URL of a proxy that hides a site's gRPC port.
+func (w *world) gatewayTo(s *site) string {
+	return w.serve(&httputil.ReverseProxy{Transport: w.transport(), Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host, r.Out.URL.Path = "http", s.addrs(httpPort)[0], "/"
+	}})
+}
+
 func TestRunnelBehindAGatewayIsRecognized(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		a, b := w.site(1), w.site(1)
-		gateway := &httputil.ReverseProxy{Transport: w.transport(), Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.URL.Path = "http", a.addrs(httpPort)[0], "/" // which hides the gRPC port
-		}}
 		a.createStream("orders", 1)
 		a.put("orders", 10)
 		a.rescale("orders", 2)
 		a.put("orders", 10)
-		w.check(b.tryMirror("m", &runnelv1.MirrorSpec{From: w.serve(gateway), Streams: []string{"orders"}}))
+		w.check(b.tryMirror("m", &runnelv1.MirrorSpec{From: w.gatewayTo(a), Streams: []string{"orders"}}))
 		w.awaitEqual(a, b, "orders") // in the numbers of the native API
+	})
+}
+
+func TestCheckpointsDoNotRenumberARunnelBehindAGateway(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		a.createStream("s", 1)
+		checkpoint, last := a.putLast(), a.putLast()
+		a.createAppTable()
+		a.work(checkpoint)
+		w.check(b.tryMirror("m", &runnelv1.MirrorSpec{From: w.gatewayTo(a), Streams: []string{"s"}, LeaseTables: []string{"app"}, LeaseEndpoint: a.httpURL()}))
+		b.promote("m", false)
+		b.awaitFreeLease(checkpoint)
+		if got := b.shownAfter(0, checkpoint); len(got) != 1 || got[0] != last {
+			t.Errorf("after checkpoint %s, a reader gets %v, want %s", checkpoint, got, last)
+		}
 	})
 }

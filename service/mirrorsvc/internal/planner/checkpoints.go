@@ -16,9 +16,9 @@ import (
 )
 
 // secureCheckpoints copies the lease tables of a planned promotion, and returns an error unless every
-// checkpoint of the streams that it covers resolves in the copy. It returns the checkpoints of the source's tables.
+// checkpoint of the streams that it covers resolves in the copy. It returns those checkpoints, from the tables of both sides.
 // Until a Runnel source has been drained, a checkpoint may be ahead.
-func (p *planner) secureCheckpoints(ctx context.Context, m *definition.Mirror) (original []leases.Checkpoint, _ error) {
+func (p *planner) secureCheckpoints(ctx context.Context, m *definition.Mirror) (all []leases.Checkpoint, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	known := map[string][]leases.Checkpoint{}
@@ -35,11 +35,11 @@ func (p *planner) secureCheckpoints(ctx context.Context, m *definition.Mirror) (
 		if err != nil {
 			return nil, err
 		}
-		original = append(original, result.Checkpoints...)
 		known[table] = append(result.Checkpoints, local.Checkpoints...)
+		all = append(all, known[table]...)
 	}
 	final := m.Phase == definition.Draining || m.Runnel == nil
-	return original, eachStream(ctx, m.Promoting(), func(ctx context.Context, st *definition.Stream) error {
+	return all, eachStream(ctx, m.Promoting(), func(ctx context.Context, st *definition.Stream) error {
 		local := p.store.Copy(m, st.Name)
 		if local == nil || st.Stop != nil { // a stopped copy will never get further
 			return nil
@@ -66,21 +66,26 @@ func (p *planner) secureCheckpoints(ctx context.Context, m *definition.Mirror) (
 // that the copy has seen. Such a checkpoint's record has expired, and the promoted stream would reject it.
 //
 // A prefix cannot be lowered, and the copy rejects foreign numbers above it. So this must be the last step before a
-// promotion commits. It must not be used with a Runnel source, whose own numbers would change.
+// promotion commits. Only shards with foreign numbers count: the others are from a Runnel, also if it is read through the
+// Kinesis API, and a prefix would change their numbers.
 func (p *planner) outnumberCheckpoints(ctx context.Context, m *definition.Mirror, all []leases.Checkpoint) error {
 	return eachStream(ctx, m, func(ctx context.Context, st *definition.Stream) error {
+		local := p.store.Copy(m, st.Name)
+		if len(all) == 0 || local == nil || st.Stop != nil {
+			return nil
+		}
+		foreign, digits, err := p.foreignNumbers(ctx, local)
+		if err != nil {
+			return err
+		}
 		var longest leases.Checkpoint
 		for _, c := range all {
-			if c.Stream == st.Name && c.HasNumber() && !c.HeldBack && mirror.CompareNumbers(c.Value, longest.Value) > 0 {
+			if c.Stream == st.Name && foreign[c.Shard] && c.HasNumber() && !c.HeldBack && mirror.CompareNumbers(c.Value, longest.Value) > 0 {
 				longest = c
 			}
 		}
-		local := p.store.Copy(m, st.Name)
-		if longest.Value == "" || local == nil || st.Stop != nil {
+		if len(longest.Value) <= digits {
 			return nil
-		}
-		if seen, err := p.digitsSeen(ctx, local); err != nil || len(longest.Value) <= seen {
-			return err
 		}
 		prefix, ok := mirror.PrefixAbove(longest.Value)
 		if !ok {
@@ -90,20 +95,22 @@ func (p *planner) outnumberCheckpoints(ctx context.Context, m *definition.Mirror
 	})
 }
 
-// digitsSeen returns the length of the longest foreign number that a copy knows.
-func (p *planner) digitsSeen(ctx context.Context, local *definition.Copy) (digits int, _ error) {
+// foreignNumbers returns the shards of a copy that have foreign numbers, and the length of the longest that it knows.
+func (p *planner) foreignNumbers(ctx context.Context, local *definition.Copy) (shards map[uint32]bool, digits int, _ error) {
 	described, err := p.env.Broker.Mirrors().Describe(ctx, local.Name)
 	if err != nil {
-		return 0, err
+		return nil, 0, err
 	}
+	shards = map[uint32]bool{}
 	for _, sh := range described.Shards {
+		shards[sh.Index] = sh.StartNumber != ""
 		digits = max(digits, len(sh.StartNumber), len(sh.EndNumber))
 	}
 	progress, err := p.env.Broker.Mirrors().Progress(ctx, local.ID)
 	for _, sh := range progress {
 		digits = max(digits, len(sh.Copied.Number))
 	}
-	return digits, err
+	return shards, digits, err
 }
 
 // proveStandby compares the consumers of a drained stream. Its follower has ended, but applications may
