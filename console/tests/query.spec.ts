@@ -98,6 +98,28 @@ test("a folder becomes a table, a chart and a dashboard that refreshes", async (
   await expect(page.getByText("No crawlers in")).toBeVisible();
 });
 
+test("a warning from a query's text and one from its rows are both shown, also in a chart", async ({ page, node }) => {
+  const [bucket, region] = [unique("docs"), unique("warnings")];
+  await node.s3("PUT", bucket);
+  await node.s3("PUT", `${bucket}/docs/a`, '{"doc":{"Key":1}}');
+  const serde = "ROW FORMAT SERDE 'org.openx.data.jsonserde.JsonSerDe'";
+  for (const sql of [
+    "CREATE DATABASE shop",
+    `CREATE EXTERNAL TABLE shop.docs (doc string) ${serde} LOCATION 's3://${bucket}/docs/'`,
+  ]) {
+    await node.cli(["query", "--region", region, sql]);
+  }
+  const expectBoth = async (within: Page | Locator) => {
+    await expect(within.getByText(/drops the offset/)).toBeVisible();
+    await expect(within.getByText(/has keys with capitals/)).toBeVisible();
+  };
+  await page.goto(`query?region=${region}`);
+  await run(page, "SELECT doc, CAST('2026-03-01T10:00:00+02:00' AS timestamp) AS taken FROM shop.docs");
+  await expectBoth(page);
+  await saveAs(page, "Documents");
+  await expectBoth(page.getByRole("region", { name: "Documents" }));
+});
+
 test("DuckDB's dialect is shown in the result, the history and a chart, and can be forbidden", async ({
   page,
   node,

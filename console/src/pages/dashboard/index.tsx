@@ -103,7 +103,9 @@ function Tile({
       every,
     },
   );
-  const warning = query.data?.result.warning || query.data?.result.summary?.warnings.join("; ");
+  const warning = [query.data?.result.warning, ...(query.data?.result.summary?.warnings ?? [])]
+    .filter(Boolean)
+    .join(" ");
   const [asTable, setAsTable] = useState(false);
   const firstRound = useRef(round);
   useEffect(() => {
