@@ -306,6 +306,17 @@ func TestATableFromBeforeTheMoveIsRepaired(t *testing.T) {
 	})
 }
 
+// delayElection leaves a group of one replica without a leader after its next start, until the time that it returns.
+func (w *world) delayElection(of uint32) time.Time {
+	until := time.Now().Add(15 * time.Second)
+	w.OnFault.Store(new(func(_ *simcluster.Process, at fault.Point, group uint32) {
+		if at == fault.VoteSynced && group == of {
+			time.Sleep(time.Until(until))
+		}
+	}))
+	return until
+}
+
 // Metadata from the middle of a move looks like that of an aborted move, as long as the target does not respond.
 func TestARecoveredClusterWaitsForTheTargetOfAMove(t *testing.T) {
 	inWorld(t, &world{size: 1, kv: Config{groups: 2}}, func(t *testing.T, w *world) {
@@ -323,18 +334,40 @@ func TestARecoveredClusterWaitsForTheTargetOfAMove(t *testing.T) {
 			_, err := p.cluster.ProposeMetadata(t.Context(), doc)
 			check(t, err)
 		}
-		resume := time.Now().Add(10 * time.Second) // the target has no leader until then
-		w.OnFault.Store(new(func(_ *simcluster.Process, at fault.Point, group uint32) {
-			if at == fault.VoteSynced && group == target {
-				time.Sleep(time.Until(resume))
-			}
-		}))
+		elected := w.delayElection(target)
 		powerCycle(t, w)
-		time.Sleep(time.Until(resume))
+		time.Sleep(time.Until(elected))
 		if item := get(t, w.at(0), "k"); item.Revision != revision {
 			t.Errorf("got %+v, want revision %d", item, revision)
 		}
 		check(t, eventually("drop the spare copy", w.noSpareCopies))
+	})
+}
+
+func TestAnEarlierRecoveryDoesNotDelayTheRepairOfAMove(t *testing.T) {
+	inWorld(t, &world{size: 1, kv: Config{groups: 3}}, func(t *testing.T, w *world) {
+		p := w.at(0)
+		name, floor := floordoc.Encode(1)
+		commit(t, p, put("k", "v"))
+		_, err := p.cluster.ProposeMetadata(t.Context(), &metadata.SetDocument{Name: name, Value: floor})
+		check(t, err)
+		time.Sleep(time.Minute)
+
+		source := p.groupOf("p")
+		others := slices.DeleteFunc(slices.Clone(p.cluster.Groups(kindID)), func(g uint32) bool { return g == source })
+		crashed := w.once(fault.KVFenced, func(*simcluster.Process) { simcluster.CutPower(rand.New(rand.NewPCG(1, 1)), w.Nodes[0]) })
+		_ = p.mover.Move(t.Context(), slots.Route{Slot: rowform.SlotOf("p"), Group: others[0]})
+		<-crashed
+		w.End(w.Nodes[0])
+		elected := w.delayElection(others[1])
+		defer func() { time.Sleep(time.Until(elected)) }()
+		check(t, w.Start(w.Nodes[0]))
+		time.Sleep(5 * time.Second)
+		report, err := atLeader(t.Context(), w.at(0).Store, source, mover.CallReport, source)
+		check(t, err)
+		if slot := report.Slots[rowform.SlotOf("p")]; slot.Phase != rowform.Serving || slot.Opened == 0 {
+			t.Errorf("the slot has not been reopened: %+v", slot)
+		}
 	})
 }
 

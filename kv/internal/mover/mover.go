@@ -99,7 +99,7 @@ func (m *Mover) round(ctx context.Context, spread bool) (pause time.Duration, er
 	// Even a store that never grew is checked once: a recovery may have kept metadata from before it did.
 	if grown || table.Epoch() > 0 || !m.checked {
 		found = m.takeCensus(ctx, table, groups)
-		if found.missing != nil && !m.checked && m.mayBeRecovered(ctx) {
+		if found.missing != nil && !m.checked && m.mayPredateRecovery(ctx, table) {
 			return pollPause, found.missing
 		}
 		if changed, err := m.repair(ctx, found); changed || err != nil {
@@ -140,14 +140,18 @@ func (m *Mover) balance(ctx context.Context, found census) bool {
 	return true
 }
 
-// mayBeRecovered reports whether the cluster may come from a recovery or a restore. Its table can then be from the middle of a
-// move that was completed, and only the target group's report tells that from an aborted move. So each metadata leader
-// hears from all groups before it repairs, until it has found them in agreement with the table once.
-func (m *Mover) mayBeRecovered(ctx context.Context) bool {
+// mayPredateRecovery reports whether a table may have been kept by a recovery or a restore. It can then be from the middle
+// of a move that was completed, and only the target group's report tells that from an aborted move. So the first write of
+// the table after a recovery needs the reports of all groups. The metadata's time never goes back.
+func (m *Mover) mayPredateRecovery(ctx context.Context, table slots.Table) bool {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	// A new leader may not have applied the recovery's entry yet.
-	return m.cluster.ReadBarrier(ctx) != nil || len(m.cluster.Metadata().Documents(floordoc.Prefix)) > 0
+	if m.cluster.ReadBarrier(ctx) != nil { // a new leader may not have applied the recovery's entry yet
+		return true
+	}
+	return slices.ContainsFunc(m.cluster.Metadata().Documents(floordoc.Prefix), func(floor *metadata.Document) bool {
+		return floor.ChangedMs >= table.ChangedMs()
+	})
 }
 
 func (m *Mover) table() slots.Table { return slots.ReadTable(m.cluster.Metadata(), m.kind) }

@@ -22,6 +22,7 @@ const (
 type Table struct {
 	first, count uint32 // the initial groups
 	version      uint32 // of the document; 0 if there is none
+	changedMs    int64
 	value        []byte
 }
 
@@ -30,7 +31,7 @@ func ReadTable(meta *metadata.Machine, kind uint8) (t Table) {
 	t.first, t.count = meta.InitialGroups(kind)
 	if d, ok := meta.Document(tableName); ok {
 		// Ignoring a malformed table is safe: groups reject slots that they lack, and the mover finds them.
-		if t.version = d.Version; len(d.Value) == tableBytes && d.Value[0] == tableVersion {
+		if t.version, t.changedMs = d.Version, d.ChangedMs; len(d.Value) == tableBytes && d.Value[0] == tableVersion {
 			t.value = d.Value
 		}
 	}
@@ -43,6 +44,9 @@ func InitialTable(first, count uint32) Table { return Table{first: first, count:
 // InitialGroups returns the number of groups that the store began with. If it is 0, the store is unused
 // and no slot has a group.
 func (t Table) InitialGroups() int { return int(t.count) }
+
+// ChangedMs returns the metadata's time when the table was written, or 0.
+func (t Table) ChangedMs() int64 { return t.changedMs }
 
 // Epoch returns a number that rises with every write of the table.
 func (t Table) Epoch() uint64 {
@@ -75,7 +79,7 @@ func (t Table) State(rows map[uint32]rowform.Slot, group, slot uint32) rowform.S
 // Next returns the table with a new epoch and the given routes, and the command that stores it on the
 // condition that t is still current.
 func (t Table) Next(epoch uint64, routes ...Route) (Table, metadata.Command) {
-	next := Table{t.first, t.count, t.version + 1, make([]byte, tableBytes)}
+	next := Table{first: t.first, count: t.count, version: t.version + 1, value: make([]byte, tableBytes)}
 	copy(next.value, t.value)
 	next.value[0] = tableVersion
 	binary.BigEndian.PutUint64(next.value[1:], epoch)
