@@ -317,7 +317,8 @@ func (w *world) delayElection(of uint32) time.Time {
 	return until
 }
 
-// Metadata from the middle of a move looks like that of an aborted move, as long as the target does not respond.
+// A recovery can keep a routing table that was written during a move. The mover must not reopen the old copy before
+// the target group has reported whether the move was completed.
 func TestARecoveredClusterWaitsForTheTargetOfAMove(t *testing.T) {
 	inWorld(t, &world{size: 1, kv: Config{groups: 2}}, func(t *testing.T, w *world) {
 		p := w.at(0)

@@ -140,9 +140,9 @@ func (m *Mover) balance(ctx context.Context, found census) bool {
 	return true
 }
 
-// mayPredateRecovery reports whether a table may have been kept by a recovery or a restore. It can then be from the middle
-// of a move that was completed, and only the target group's report tells that from an aborted move. So the first write of
-// the table after a recovery needs the reports of all groups. The metadata's time never goes back.
+// mayPredateRecovery reports whether the routing table may have been written before the latest recovery or restore.
+// Such a table can lack a move that was completed. Only the move's target group knows that it was completed, so the
+// mover needs the reports of all groups before it repairs. The comparison is safe because metadata time never decreases.
 func (m *Mover) mayPredateRecovery(ctx context.Context, table slots.Table) bool {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -172,41 +172,30 @@ func TestVerifyComparesThePositionsOfSQLApplications(t *testing.T) {
 }
 
 // A shard whose records have all expired shows the copy only its starting number, but a checkpoint can be far greater.
+// If the application has already moved to the copy, only the local lease table supplies that checkpoint.
 func TestPromotionOutnumbersTheCheckpointOfAnEmptyShard(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
-		b, aws := w.site(1), w.modelSource(awsmodel.Options{Numbers: awsmodel.Published}, 1)
-		checkpoint := aws.stream.Shards()[0].Start + "00000"
-		aws.lease(0, checkpoint)
-		w.check(b.tryMirror("m", aws.spec))
-		b.awaitStatus("m", "the lease is not held back", func(m *runnelv1.Mirror) bool {
-			return m.GetLeaseTables()[0].GetLeases() == 1 && m.GetLeaseTables()[0].GetHeldBack() == 0
+	for _, moved := range []bool{false, true} {
+		t.Run(fmt.Sprint("moved=", moved), func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *world) {
+				b, aws := w.site(1), w.modelSource(awsmodel.Options{Numbers: awsmodel.Published}, 1)
+				checkpoint := aws.stream.Shards()[0].Start + "00000"
+				aws.lease(0, checkpoint)
+				w.check(b.tryMirror("m", aws.spec))
+				b.awaitStatus("m", "the lease is not held back", func(m *runnelv1.Mirror) bool {
+					return m.GetLeaseTables()[0].GetLeases() == 1 && m.GetLeaseTables()[0].GetHeldBack() == 0
+				})
+				b.wantConsumers("lease table app 1+0  \n")
+				if moved {
+					b.work(checkpoint)
+				}
+				b.promote("m", false)
+				b.put("s", 1)
+				if got := b.shownAfter(0, checkpoint); len(got) != 1 || mirror.CompareNumbers(got[0], checkpoint) <= 0 {
+					t.Errorf("after checkpoint %s, a reader gets %v", checkpoint, got)
+				}
+			})
 		})
-		b.wantConsumers("lease table app 1+0  \n")
-		b.promote("m", false)
-		b.put("s", 1)
-		if got := b.shownAfter(0, checkpoint); len(got) != 1 || mirror.CompareNumbers(got[0], checkpoint) <= 0 {
-			t.Errorf("after checkpoint %s, a reader gets %v", checkpoint, got)
-		}
-	})
-}
-
-// An application that has already moved here has its checkpoints only in this cluster's table.
-func TestPromotionOutnumbersTheCheckpointOfAMovedApplication(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
-		b, aws := w.site(1), w.modelSource(awsmodel.Options{Numbers: awsmodel.Published}, 1)
-		checkpoint := aws.stream.Shards()[0].Start + "00000"
-		aws.lease(0, checkpoint)
-		w.check(b.tryMirror("m", aws.spec))
-		b.awaitStatus("m", "the lease is not held back", func(m *runnelv1.Mirror) bool {
-			return m.GetLeaseTables()[0].GetLeases() == 1 && m.GetLeaseTables()[0].GetHeldBack() == 0
-		})
-		b.work(checkpoint)
-		b.promote("m", false)
-		b.put("s", 1)
-		if got := b.shownAfter(0, checkpoint); len(got) != 1 || mirror.CompareNumbers(got[0], checkpoint) <= 0 {
-			t.Errorf("after checkpoint %s, a reader gets %v", checkpoint, got)
-		}
-	})
+	}
 }
 
 // The length of a model's numbers depends on its seed, and differs between shards.
