@@ -2,6 +2,7 @@ package streamcopy
 
 import (
 	"context"
+	"slices"
 
 	"github.com/runnel-io/runnel/broker/metadata"
 	"github.com/runnel-io/runnel/cluster"
@@ -140,8 +141,18 @@ func (svc *Service) checkPrefix(ctx context.Context, prefix string) error {
 }
 
 func (svc *Service) handlePrefix(ctx context.Context, c prefixCall) (none cluster.Empty, err error) {
-	if err = svc.checkPrefix(ctx, c.Prefix); err == nil {
-		err = retryable(svc.deps.Control.RaiseNumberPrefixLocal(ctx, (*metadata.RaiseNumberPrefix)(&c)))
+	if err = svc.checkPrefix(ctx, c.Prefix); err != nil {
+		return none, err
 	}
-	return none, err
+	old, exists := svc.meta.StreamByID(c.Stream)
+	if err = svc.deps.Control.RaiseNumberPrefixLocal(ctx, (*metadata.RaiseNumberPrefix)(&c)); err != nil {
+		return none, retryable(err)
+	}
+	// The prefix applies to all shards, also to those whose own numbers readers have been shown.
+	if exists && mirror.CompareNumbers(c.Prefix, old.Settings().NumberPrefix) > 0 &&
+		slices.ContainsFunc(svc.readable(old), func(sh *metadata.Shard) bool { return sh.OriginStart == "" }) {
+		svc.cluster.Logger().Warn("some records of a copy now have longer sequence numbers than readers were shown; the old numbers are still accepted",
+			"stream", old.Name, "prefix", c.Prefix)
+	}
+	return none, nil
 }

@@ -89,7 +89,7 @@ func findShard(shards []mirror.Shard, index int64) (mirror.Shard, bool) {
 
 // resolveShards checks that the shards fit together, and decides how each is numbered.
 func (r *remote) resolveShards(listed []mirror.Shard, source product, createdMs int64) ([]mirror.Shard, error) {
-	shards := slices.Clone(listed)
+	shards, foreign := slices.Clone(listed), slices.ContainsFunc(listed, r.isForeign)
 	for i := range shards {
 		s := &shards[i]
 		if i > 0 && s.Index == shards[i-1].Index {
@@ -103,7 +103,7 @@ func (r *remote) resolveShards(listed []mirror.Shard, source product, createdMs 
 				return nil, unavailable("the parent of %s is still open; a reshard may be in progress", stream.ShardName(s.Index))
 			}
 		}
-		r.chooseNumbering(s, source)
+		r.chooseNumbering(s, source, foreign)
 		if s.OpenedMs = openedMs(listed, s, createdMs); s.CreatedSec != 0 {
 			s.StartNumber, s.EndNumber = "", ""
 		}
@@ -114,13 +114,27 @@ func (r *remote) resolveShards(listed []mirror.Shard, source product, createdMs 
 	return shards, nil
 }
 
+// isForeign reports whether a listed shard has foreign numbers at the source, or it or a parent has them in the copy.
+func (r *remote) isForeign(s mirror.Shard) bool {
+	return s.CreatedSec == 0 || slices.ContainsFunc([]int64{int64(s.Index), s.Parent, s.Adjacent}, func(index int64) bool {
+		if index < 0 {
+			return false
+		}
+		copied, _ := r.source.cfg.Copied(r.name, uint32(index))
+		return copied.StartNumber != ""
+	})
+}
+
 // chooseNumbering clears CreatedSec unless the shard's numbers become positions. That is so for those that a Runnel
-// has issued. But a shard that has a copy continues as it began, because earlier releases judged sources differently.
-func (r *remote) chooseNumbering(s *mirror.Shard, source product) {
+// has issued, unless another shard of the stream is foreign. The copy would then change them: a child must be
+// younger than the copy of its foreign parent, and a promotion's prefix applies to all shards.
+//
+// A shard that has a copy continues as it began, because earlier releases judged sources differently.
+func (r *remote) chooseNumbering(s *mirror.Shard, source product, foreign bool) {
 	copied, exists := r.source.cfg.Copied(r.name, s.Index)
-	positions := source == runnel
+	positions := source == runnel && !foreign
 	if exists {
-		positions = copied.StartNumber == "" && (positions || copied.CreatedSec == s.CreatedSec)
+		positions = copied.StartNumber == "" && (source == runnel || copied.CreatedSec == s.CreatedSec)
 	}
 	if !positions {
 		s.CreatedSec = 0

@@ -253,3 +253,82 @@ func TestAnOlderStandbyCannotMirrorANumberPrefix(t *testing.T) {
 		w.wantError(describe(), stream.CodeInUse, "upgrade")
 	})
 }
+
+// The source was itself promoted from a stream with short numbers, and then split one of its two shards. So it lists
+// the first two shards as foreign, and the last two as its own.
+func TestCopyKeepsTheNumbersOfAPartlyForeignSource(t *testing.T) {
+	for name, c := range map[string]struct {
+		expired  bool
+		aheadSec int64 // of the source's clock, when it created the first shard
+	}{
+		"a record":                       {},
+		"a checkpoint":                   {expired: true},
+		"a record from a fast clock":     {aheadSec: 100_000},
+		"a checkpoint from a fast clock": {expired: true, aheadSec: 100_000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *world) {
+				a, b, ranges := w.site(1), w.site(1), stream.EvenRanges(2)
+				createdSec := w.now().Unix() + c.aheadSec
+				id, err := a.broker().Mirrors().Create(w.ctx, mirror.Create{Mirror: "first", Stream: mirror.Stream{
+					Name: "s", Identity: "source", CreatedMs: w.now().UnixMilli(), RetentionHours: 24, Shards: []mirror.Shard{
+						{Range: ranges[0], Parent: -1, Adjacent: -1, StartNumber: "1", CreatedSec: createdSec},
+						{Index: 1, Range: ranges[1], Parent: -1, Adjacent: -1, StartNumber: "2"},
+					},
+				}})
+				w.check(err)
+				w.check(a.broker().Mirrors().Promote(w.ctx, id))
+				put := func(s *site, at stream.HashKey) string {
+					return s.kinesis("PutRecord", map[string]any{"StreamName": "s", "PartitionKey": "k", "ExplicitHashKey": at.String(), "Data": "eA=="}).SequenceNumber
+				}
+				checkpoint := stream.Sequence{CreatedSec: createdSec, Position: 1, ArrivedSec: w.now().Unix()}.String()
+				if !c.expired {
+					checkpoint = put(a, ranges[0].Start)
+				}
+				a.createAppTable()
+				a.work(checkpoint)
+				w.check(a.client.SplitShard(w.ctx, "s", stream.ShardName(1), stream.EvenRanges(4)[3].Start))
+				w.check(errOf(a.client.WaitActive(w.ctx, "s")))
+				first, second := put(a, stream.MaxHashKey), put(a, stream.MaxHashKey)
+				time.Sleep(5 * time.Second) // the copy is younger than all of the shards
+
+				w.check(b.tryMirror("m", &runnelv1.MirrorSpec{From: w.gatewayTo(a), Streams: []string{"s"}, LeaseTables: []string{"app"}, LeaseEndpoint: a.httpURL()}))
+				b.awaitStatus("m", "the lease is not held back", func(m *runnelv1.Mirror) bool {
+					return m.GetLeaseTables()[0].GetLeases() == 1 && m.GetLeaseTables()[0].GetHeldBack() == 0
+				})
+				b.wantConsumers("lease table app 1+0  \n")
+				b.promote("m", false)
+				next := put(b, ranges[0].Start)
+				if got := b.shownAfter(0, checkpoint); !slices.Equal(got, []string{next}) || mirror.CompareNumbers(next, checkpoint) <= 0 {
+					t.Errorf("after checkpoint %s, a reader gets %v, want %s", checkpoint, got, next)
+				}
+				if got := b.shownAfter(3, first); !slices.Equal(got, []string{second}) {
+					t.Errorf("after %s, a reader gets %v, want %s", first, got, second)
+				}
+				if strings.Contains(w.log.String(), renumbered) {
+					t.Error("the log reports changed numbers")
+				}
+			})
+		})
+	}
+}
+
+const renumbered = "now have longer sequence numbers"
+
+// Release 0.3.0 made copies in which only some shards are foreign.
+func TestPromotionReportsThatItRenumbersAPartlyForeignCopy(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		s, ranges := w.site(1), stream.EvenRanges(2)
+		id, err := s.broker().Mirrors().Create(w.ctx, mirror.Create{Mirror: "m", Stream: mirror.Stream{
+			Name: "s", Identity: "source", CreatedMs: w.now().UnixMilli(), RetentionHours: 24, Shards: []mirror.Shard{
+				{Range: ranges[0], Parent: -1, Adjacent: -1, StartNumber: strings.Repeat("7", 57)},
+				{Index: 1, Range: ranges[1], Parent: -1, Adjacent: -1, CreatedSec: w.now().Unix()},
+			},
+		}})
+		w.check(err)
+		w.check(s.broker().Mirrors().Promote(w.ctx, id))
+		if n := strings.Count(w.log.String(), renumbered); n != 1 {
+			t.Errorf("the log has %d reports", n)
+		}
+	})
+}
