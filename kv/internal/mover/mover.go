@@ -92,6 +92,12 @@ func (m *Mover) round(ctx context.Context, spread bool) (pause time.Duration, er
 		m.reportLost(nil)
 		return pollPause, nil
 	}
+	if !m.checked {
+		if err := m.catchUp(ctx); err != nil {
+			return pollPause, err
+		}
+		table = m.table()
+	}
 	groups := c.Groups(m.kind)
 	grown := len(groups) > table.InitialGroups()
 	var found census
@@ -99,7 +105,7 @@ func (m *Mover) round(ctx context.Context, spread bool) (pause time.Duration, er
 	// Even a store that never grew is checked once: a recovery may have kept metadata from before it did.
 	if grown || table.Epoch() > 0 || !m.checked {
 		found = m.takeCensus(ctx, table, groups)
-		if found.missing != nil && !m.checked && m.mayPredateRecovery(ctx, table) {
+		if found.missing != nil && !m.checked && m.mayPredateRecovery(table) {
 			return pollPause, found.missing
 		}
 		if changed, err := m.repair(ctx, found); changed || err != nil {
@@ -140,15 +146,18 @@ func (m *Mover) balance(ctx context.Context, found census) bool {
 	return true
 }
 
+// catchUp waits until a new metadata leader has applied its log. Until then, it may not know of a recovery, or of a
+// group that has the only current copy of a slot.
+func (m *Mover) catchUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return m.cluster.ReadBarrier(ctx)
+}
+
 // mayPredateRecovery reports whether the routing table may have been written before the latest recovery or restore.
 // Such a table can lack a move that was completed. Only the move's target group knows that it was completed, so the
 // mover needs the reports of all groups before it repairs. The comparison is safe because metadata time never decreases.
-func (m *Mover) mayPredateRecovery(ctx context.Context, table slots.Table) bool {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	if m.cluster.ReadBarrier(ctx) != nil { // a new leader may not have applied the recovery's entry yet
-		return true
-	}
+func (m *Mover) mayPredateRecovery(table slots.Table) bool {
 	return slices.ContainsFunc(m.cluster.Metadata().Documents(floordoc.Prefix), func(floor *metadata.Document) bool {
 		return floor.ChangedMs >= table.ChangedMs()
 	})
