@@ -32,6 +32,8 @@ type Network struct {
 	Secrets *secrets.Directory
 	// Copied returns a shard of a mirror's copy, as kinesissource.Config.Copied does.
 	Copied func(m *definition.Mirror, name string, shard uint32) (mirror.Shard, bool)
+	// CopyIsForeign is as in kinesissource.Config. It must be set if Copied is.
+	CopyIsForeign func(m *definition.Mirror, name string) bool
 }
 
 // dial makes every connection of a mirror.

@@ -82,6 +82,7 @@ func (n *Network) Open(m *definition.Mirror) (*Source, error) {
 	}
 	if n.Copied != nil {
 		kinesis.Copied = func(name string, shard uint32) (mirror.Shard, bool) { return n.Copied(m, name, shard) }
+		kinesis.CopyIsForeign = func(name string) bool { return n.CopyIsForeign(m, name) }
 	}
 	if m.Spec.FanOut {
 		kinesis.Consumer = ConsumerPrefix + m.ID

@@ -43,6 +43,20 @@ type Pool struct {
 	records, bytes, late *prometheus.CounterVec
 }
 
+// copyIsForeign reports whether an open shard of a mirror's copy has foreign numbers.
+func (d Deps) copyIsForeign(m *definition.Mirror, name string) bool {
+	local, ok := d.Env.Broker.Cluster().Metadata().StreamByID(d.Env.Broker.Incarnation(d.Store.LocalName(m, name)))
+	if !ok || local.Settings().Mirror.Mirror != m.ID {
+		return false
+	}
+	for _, sh := range local.OpenShards() {
+		if sh.OriginStart != "" {
+			return true
+		}
+	}
+	return false
+}
+
 // copiedShard returns how a shard of a mirror's copy is numbered.
 func (d Deps) copiedShard(m *definition.Mirror, name string, index uint32) (mirror.Shard, bool) {
 	local, ok := d.Env.Broker.Cluster().Metadata().StreamByID(d.Env.Broker.Incarnation(d.Store.LocalName(m, name)))
@@ -58,7 +72,7 @@ func (d Deps) copiedShard(m *definition.Mirror, name string, index uint32) (mirr
 
 // NewPool returns a pool that does nothing until Run. It lets deps.Sources see the shards of the copies.
 func NewPool(deps Deps) *Pool {
-	deps.Sources.Copied = deps.copiedShard
+	deps.Sources.Copied, deps.Sources.CopyIsForeign = deps.copiedShard, deps.copyIsForeign
 	counter := func(name, help string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, []string{"mirror", "stream"})
 	}

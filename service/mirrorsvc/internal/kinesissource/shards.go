@@ -89,7 +89,8 @@ func findShard(shards []mirror.Shard, index int64) (mirror.Shard, bool) {
 
 // resolveShards checks that the shards fit together, and decides how each is numbered.
 func (r *remote) resolveShards(listed []mirror.Shard, source product, createdMs int64) ([]mirror.Shard, error) {
-	shards, foreign := slices.Clone(listed), slices.ContainsFunc(listed, r.isForeign)
+	shards := slices.Clone(listed)
+	foreign := r.source.cfg.CopyIsForeign(r.name) || slices.ContainsFunc(listed, func(s mirror.Shard) bool { return s.CreatedSec == 0 })
 	for i := range shards {
 		s := &shards[i]
 		if i > 0 && s.Index == shards[i-1].Index {
@@ -114,19 +115,8 @@ func (r *remote) resolveShards(listed []mirror.Shard, source product, createdMs 
 	return shards, nil
 }
 
-// isForeign reports whether a listed shard has foreign numbers at the source, or it or a parent has them in the copy.
-func (r *remote) isForeign(s mirror.Shard) bool {
-	return s.CreatedSec == 0 || slices.ContainsFunc([]int64{int64(s.Index), s.Parent, s.Adjacent}, func(index int64) bool {
-		if index < 0 {
-			return false
-		}
-		copied, _ := r.source.cfg.Copied(r.name, uint32(index))
-		return copied.StartNumber != ""
-	})
-}
-
 // chooseNumbering clears CreatedSec unless the shard's numbers become positions. That is so for those that a Runnel
-// has issued, unless another shard of the stream is foreign. The copy would then change them: a child must be
+// has issued, unless the source or the copy has a foreign shard. The copy would then change them: a child must be
 // younger than the copy of its foreign parent, and a promotion's prefix applies to all shards.
 //
 // A shard that has a copy continues as it began, because earlier releases judged sources differently.

@@ -38,6 +38,8 @@ type Config struct {
 	CreatedMs int64
 	// Copied, unless it is nil, returns the StartNumber and CreatedSec of a shard that the mirror's copy has.
 	Copied func(name string, shard uint32) (mirror.Shard, bool)
+	// CopyIsForeign, unless it is nil, reports whether an open shard of the mirror's copy has foreign numbers.
+	CopyIsForeign func(name string) bool
 }
 
 // Source implements mirror.Source. A node needs one for each mirror, because it paces the calls.
@@ -56,6 +58,9 @@ func RegionOf(endpoint string) string { return awsjson.RegionOf(endpoint) }
 // New returns a Source. It makes no call.
 func New(cfg Config) (*Source, error) {
 	cfg.Share = cmp.Or(cfg.Share, defaultShare)
+	if cfg.CopyIsForeign == nil {
+		cfg.CopyIsForeign = func(string) bool { return false }
+	}
 	if cfg.Copied == nil {
 		cfg.Copied = func(string, uint32) (mirror.Shard, bool) { return mirror.Shard{}, false }
 	}

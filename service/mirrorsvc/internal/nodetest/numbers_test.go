@@ -2,6 +2,7 @@ package nodetest
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -311,6 +312,35 @@ func TestCopyKeepsTheNumbersOfAPartlyForeignSource(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Once the source's foreign shards and their children have expired, only the copy shows that the stream had any.
+func TestCopyStaysForeignAfterExpiredGenerations(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, b := w.site(1), w.site(1)
+		id, err := a.copyNumbers("5")
+		w.check(err)
+		w.check(a.broker().Mirrors().Promote(w.ctx, id))
+		w.check(b.tryMirror("m", &runnelv1.MirrorSpec{From: w.gatewayTo(a), Streams: []string{"s"}}))
+		b.awaitStatus("m", "it has caught up", caughtUp)
+		b.pause("m")
+		a.rescale("s", 2)
+		a.rescale("s", 1)
+		w.skip(25 * time.Hour)
+		time.Sleep(5 * time.Second)
+		b.resume("m")
+		listed := a.kinesis("ListShards", map[string]any{"StreamName": "s"}).Shards
+		if len(listed) != 1 {
+			t.Fatalf("the source lists %v", listed)
+		}
+		w.await("the copy has the last shard with the source's starting number", func() error {
+			copied, err := b.broker().Mirrors().Describe(w.ctx, "s")
+			if w.check(err); copied.Shards[len(copied.Shards)-1].StartNumber != listed[0].SequenceNumberRange.StartingSequenceNumber {
+				return fmt.Errorf("the copy has %+v", copied.Shards)
+			}
+			return nil
+		})
+	})
 }
 
 const renumbered = "now have longer sequence numbers"
