@@ -13,6 +13,7 @@ package seeded
 import (
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -67,11 +68,15 @@ func Run[T any](t *testing.T, count int, world World[T]) (tallies []T) {
 	test := t.Name()
 	var mu sync.Mutex
 	var faults []string // told at the end, where they are found
-	t.Run("worlds", func(t *testing.T) {
+	// -failfast alone does not stop parallel tests, because all have begun before the first one fails.
+	failFast := flag.Lookup("test.failfast").Value.String() == "true"
+	t.Run("worlds", func(worlds *testing.T) {
 		for i := range uint64(count) {
 			seed := first + i
-			t.Run(fmt.Sprint(seed), func(t *testing.T) {
-				t.Parallel()
+			worlds.Run(fmt.Sprint(seed), func(t *testing.T) {
+				if t.Parallel(); failFast && worlds.Failed() {
+					t.Skip("another world has failed")
+				}
 				var got outcome[T]
 				if seedRuntime == nil {
 					got = live(t, seed, world)
