@@ -60,7 +60,8 @@ func (v *View) connectedMajorities(voters []string) (found [][]string) {
 // Strands returns how many nodes that must serve the group could not if node led it.
 func (g Group) Strands(node string) (count int) {
 	for _, other := range g.owed {
-		if g.view.lost[pair{node, other}] || g.view.ranks[node].Gone {
+		// The routes of a node that is Gone are not in lost. It may still be the only way to a better leader.
+		if g.view.lost[pair{node, other}] || g.view.ranks[node].Gone && !g.view.connected(node, other) {
 			count++
 		}
 	}

@@ -74,6 +74,23 @@ func TestSuccessorsCanWinAnElection(t *testing.T) {
 	}
 }
 
+// The first voter strands a node, and reaches only voters that are cut off from most voters of the metadata.
+func TestLeadershipPassesToAVoterThatIsGone(t *testing.T) {
+	for _, c := range []struct{ voters, leaders, broken string }{
+		{"def", "edf", "a>f/b a>g/b b>d/a c>d/a c>e/a c>f/b c>g/b d>a d>b/f d>c d>e d>g/f e>b/a e>c/a e>d/a e>f f>a/b f>c/b f>e/b g>b/a g>d/a g>e/a g>f"},
+		{"afg", "fag", "a>b a>c a>d a>e/g a>f/g b>g/a c>d/b c>g/a d>a/c d>b/c d>g e>g/a f>a/e f>b/e f>c/d f>g g>b/e g>c/e g>d/e"},
+		{"efg", "fe", "a>e a>f a>g/b b>a/c b>d/c b>e/g b>f c>b/a c>e c>f c>g d>e d>f d>g/b e>a/c e>b/g e>d/c e>f f>b/a f>d/a f>e/g g>a g>c/b g>d g>f"},
+	} {
+		g, got := viewOf(7, strings.Fields(c.broken)...).Group(strings.Split(c.voters, "")), c.leaders[:1]
+		for better := g.Better(got); len(better) > 0; better = g.Better(better[0]) {
+			got += better[0]
+		}
+		if got != c.leaders {
+			t.Errorf("the leaders are %q, want %q", got, c.leaders)
+		}
+	}
+}
+
 // Whichever voter leads at first, yielding ends at one that every node which is owed service can call,
 // and that can call it. The simulation checks this with whole nodes, but with few patterns of five.
 func TestYieldingEndsAtALeaderForEveryNodeThatIsOwed(t *testing.T) {
