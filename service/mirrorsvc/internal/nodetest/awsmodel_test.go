@@ -30,12 +30,14 @@ type move struct {
 	orders  *awsmodel.Stream
 	url     string
 	kinesis awsjson.Client // of the node
+	// rejected has the numbers that are above a promoted copy's own, because it could not see them.
+	rejected map[string]bool
 }
 
 // newMove creates the source's stream 30 days ago, and leaves the model's clock there.
 func newMove(w *world, o awsmodel.Options, shards int) *move {
 	o.Now = w.now
-	m := &move{site: w.site(1), aws: awsmodel.New(o)}
+	m := &move{site: w.site(1), aws: awsmodel.New(o), rejected: map[string]bool{}}
 	m.url = w.serve(m.aws)
 	m.aws.Ago(30 * 24 * time.Hour)
 	m.orders = m.aws.CreateStream("orders", shards)
@@ -171,6 +173,9 @@ func (m *move) checkPositions(added map[int][]awsmodel.Record) {
 			continue
 		}
 		for _, number := range givenOut(sh) {
+			if m.rejected[number] {
+				continue
+			}
 			for least, kind := range []string{"AT_SEQUENCE_NUMBER", "AFTER_SEQUENCE_NUMBER"} {
 				want := slices.DeleteFunc(slices.Clone(sh.Records[sh.Trimmed:]), func(r awsmodel.Record) bool { return compareDecimal(r.Number, number) < least })
 				var err error
@@ -199,6 +204,16 @@ func (m *move) checkTimes(disorder time.Duration) {
 	}
 }
 
+// beyondMargin reports whether a number is at least two digits longer than all that an open shard shows to a mirror.
+// A continuation number or an expired record's can be, and no copy can foresee that.
+func beyondMargin(sh awsmodel.Shard, number string) bool {
+	shown := sh.Start
+	if len(sh.Records) > sh.Trimmed {
+		shown = sh.Records[len(sh.Records)-1].Number
+	}
+	return len(number) >= len(shown)+2
+}
+
 // putAfterPromotion adds a record to each open shard, and checks its number.
 func (m *move) putAfterPromotion() map[int][]awsmodel.Record {
 	m.t.Helper()
@@ -215,8 +230,14 @@ func (m *move) putAfterPromotion() map[int][]awsmodel.Record {
 		var put struct{ SequenceNumber string }
 		m.check(m.kinesis.Do(m.ctx, "PutRecord", members{"StreamName": "orders", "PartitionKey": "k", "Data": []byte("new"), "ExplicitHashKey": listed.HashKeyRange.StartingHashKey}, &put))
 		for _, number := range givenOut(shards[i]) {
-			if len(put.SequenceNumber) > 129 || compareDecimal(put.SequenceNumber, number) <= 0 {
+			above := compareDecimal(put.SequenceNumber, number) <= 0
+			if len(put.SequenceNumber) > 129 || above && !beyondMargin(shards[i], number) {
 				m.t.Fatalf("%s has issued %s after the source's %s", listed.ShardID, put.SequenceNumber, number)
+			}
+			if m.rejected[number] = above; above { // a reader must get an error, and not skip the new record
+				if records, err := m.read(i, "AFTER_SEQUENCE_NUMBER", members{"StartingSequenceNumber": number}); !awsjson.Is(err, "InvalidArgument") {
+					m.t.Fatalf("%s has issued %s, and a read after %s returns %v, %v", listed.ShardID, put.SequenceNumber, number, records, err)
+				}
 			}
 		}
 		records, err := m.read(i, "AT_SEQUENCE_NUMBER", members{"StartingSequenceNumber": put.SequenceNumber})
