@@ -87,6 +87,47 @@ func (w *world) mustServe(p pattern) error {
 	return errors.Join(err, w.checkReadiness(p, served))
 }
 
+// Among five nodes, one that nobody can call may still reach the coordinator of a delivery stream and be given
+// leases. It receives no metadata, so it cannot begin to deliver.
+func TestDeliveryLeavesOutAFirewalledNode(t *testing.T) {
+	t.Parallel()
+	isolate := func(node int, state testnet.Link) pattern {
+		p := pattern{size: 5, links: map[[2]int]testnet.Link{}}
+		for other := range p.size {
+			if other != node {
+				p.links[[2]int{other, node}] = state
+			}
+		}
+		return p
+	}
+	synctest.Test(t, func(t *testing.T) {
+		_, err := simulate(t, 5, func(w *world) error {
+			deliveries, _ := w.servers[0].Broker().ActiveDeliveries()
+			group := stream.DeliveryGroup(deliveries[0].Name, deliveries[0].ID)
+			for node, s := range w.servers {
+				w.apply(isolate(node, testnet.Filtered))
+				time.Sleep(singleFaultTime)
+				ctx, cancel := context.WithTimeout(context.Background(), callTime)
+				_, err := s.Broker().ConsumerGroup(ctx, streamName, group)
+				if cancel(); err == nil {
+					w.apply(isolate(node, testnet.Silent))
+					time.Sleep(40 * time.Second) // its leases expire
+					w.apply(isolate(node, testnet.Filtered))
+					time.Sleep(40 * time.Second)
+					return w.checkDelivery()
+				}
+				if err := w.recover(); err != nil {
+					return err
+				}
+			}
+			return errors.New("no firewalled node reaches the coordinator")
+		})
+		if err != nil {
+			t.Fail() // simulate has logged it
+		}
+	})
+}
+
 func TestFirewalledLeaderGivesWay(t *testing.T) {
 	scenario(t, func(w *world, leader, a, b int) error {
 		p := broken(testnet.Filtered, [2]int{a, leader}, [2]int{b, leader})

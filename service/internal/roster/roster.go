@@ -6,7 +6,8 @@
 // node that comes or goes changes only its own share.
 //
 // Safety does not depend on the choice, because leases decide who processes a shard. Too many members
-// only cost heartbeats, so a node that cannot learn of the others chooses itself for everything.
+// only cost heartbeats, so a node that cannot learn of the others chooses itself for everything, unless
+// it is the one that is cut off.
 package roster
 
 import (
@@ -14,10 +15,12 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
+	"github.com/runnel-io/runnel/internal/host/links"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 )
@@ -42,6 +45,7 @@ type Roster struct {
 	call      broker.ServiceCall[request, response]
 	available func() bool
 	registry  registry
+	cutOff    atomic.Bool // see isCutOff
 
 	mu       sync.Mutex
 	view     *view // nil until the first response or outageTimeout
@@ -71,8 +75,8 @@ func (r *Roster) serve(_ context.Context, req request) (response, error) {
 // Chosen reports whether this node should be a member of a consumer group. If the stream does not exist,
 // one node is chosen, which reports the problem.
 func (r *Roster) Chosen(streamName, group string) bool {
-	if !r.broker.UsesRosters() {
-		return true
+	if cutOff := r.cutOff.Load(); cutOff || !r.broker.UsesRosters() {
+		return !cutOff
 	}
 	members := 1
 	if s, ok := r.broker.Cluster().Metadata().Stream(streamName); ok {
@@ -123,8 +127,9 @@ func (r *Roster) Run(ctx context.Context, changed func()) {
 		} else if pause = retryInterval; time.Since(answered) >= outageTimeout {
 			next, pause = newView(c.NodeID(), response{}, nil), interval
 		}
+		cutOff := isCutOff(c.Links().View(), c.NodeID())
 		// The metadata has the shard counts and the nodes' states.
-		if applied := c.Metadata().Index(); next != known || applied != index {
+		if applied := c.Metadata().Index(); r.cutOff.Swap(cutOff) != cutOff || next != known || applied != index {
 			known, index = next, applied
 			r.setView(known)
 			changed()
@@ -135,6 +140,17 @@ func (r *Roster) Run(ctx context.Context, changed func()) {
 	}
 }
 
+// isCutOff reports whether a node has lost the metadata's voters, but can call another that has not. Its heartbeats
+// would then win it leases on which it cannot begin to work, because that needs current metadata.
+//
+// If most voters are down, the other nodes must keep their leases. The last reports of those voters still look
+// healthy, so only nodes that can be called count.
+func isCutOff(v *links.View, node string) bool {
+	return v.Rank(node).Gone && slices.ContainsFunc(v.Reports(), func(other links.Report) bool {
+		return !v.Rank(other.Node).Gone && v.Reaches(node, other.Node)
+	})
+}
+
 func (r *Roster) setView(v *view) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -142,7 +158,7 @@ func (r *Roster) setView(v *view) {
 }
 
 func (r *Roster) ownReport() report {
-	unavailable := r.broker.Draining() || r.available != nil && !r.available()
+	unavailable := r.broker.Draining() || r.cutOff.Load() || r.available != nil && !r.available()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if unavailable || len(r.declined) > maxDeclined {
