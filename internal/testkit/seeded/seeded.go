@@ -13,7 +13,6 @@ package seeded
 import (
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -68,8 +67,8 @@ func Run[T any](t *testing.T, count int, world World[T]) (tallies []T) {
 	test := t.Name()
 	var mu sync.Mutex
 	var faults []string // told at the end, where they are found
-	// -failfast alone does not stop parallel tests, because all have begun before the first one fails.
-	failFast := flag.Lookup("test.failfast").Value.String() == "true"
+	// One failure is enough to catch a planted bug. -failfast does not stop the worlds, because all have begun by then.
+	failFast := os.Getenv("RUNNEL_PLANTED") != ""
 	t.Run("worlds", func(worlds *testing.T) {
 		for i := range uint64(count) {
 			seed := first + i
