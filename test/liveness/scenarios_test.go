@@ -87,8 +87,8 @@ func (w *world) mustServe(p pattern) error {
 	return errors.Join(err, w.checkReadiness(p, served))
 }
 
-// Among five nodes, one that nobody can call may still reach the coordinator of a delivery stream and be given
-// leases. It receives no metadata, so it cannot begin to deliver.
+// A firewall blocks all calls to one of five nodes. That node can still request leases from a delivery stream's
+// coordinator, but it receives no metadata and cannot deliver. The other nodes must deliver all shards.
 func TestDeliveryLeavesOutAFirewalledNode(t *testing.T) {
 	t.Parallel()
 	isolate := func(node int, state testnet.Link) pattern {

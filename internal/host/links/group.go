@@ -60,7 +60,8 @@ func (v *View) connectedMajorities(voters []string) (found [][]string) {
 // Strands returns how many nodes that must serve the group could not if node led it.
 func (g Group) Strands(node string) (count int) {
 	for _, other := range g.owed {
-		// The routes of a node that is Gone are not in lost. It may still be the only way to a better leader.
+		// view.lost omits nodes that are Gone, so check their routes directly. Such a node may be the leader's only
+		// way to pass the group to a better voter.
 		if g.view.lost[pair{node, other}] || g.view.ranks[node].Gone && !g.view.connected(node, other) {
 			count++
 		}

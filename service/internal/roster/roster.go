@@ -140,8 +140,8 @@ func (r *Roster) Run(ctx context.Context, changed func()) {
 	}
 }
 
-// isCutOff reports whether a node has lost the metadata's voters, but can call another that has not. Its heartbeats
-// would then win it leases on which it cannot begin to work, because that needs current metadata.
+// isCutOff reports whether a node is disconnected from most voters of the metadata group, but can call a node that
+// is connected. The node could then obtain leases, but could not use them without current metadata.
 //
 // If most voters are down, the other nodes must keep their leases. The last reports of those voters still look
 // healthy, so only nodes that can be called count.

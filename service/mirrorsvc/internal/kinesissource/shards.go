@@ -116,8 +116,8 @@ func (r *remote) resolveShards(listed []mirror.Shard, source product, createdMs 
 }
 
 // chooseNumbering clears CreatedSec unless the shard's numbers become positions. That is so for those that a Runnel
-// has issued, unless the source or the copy has a foreign shard. The copy would then change them: a child must be
-// younger than the copy of its foreign parent, and a promotion's prefix applies to all shards.
+// has issued, unless the source or the copy has a foreign shard. A copy with both kinds would change the Runnel's
+// numbers: a child must be younger than the copy of its foreign parent, and a promotion's prefix applies to all shards.
 //
 // A shard that has a copy continues as it began, because earlier releases judged sources differently.
 func (r *remote) chooseNumbering(s *mirror.Shard, source product, foreign bool) {
