@@ -15,12 +15,10 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/runnel-io/runnel/broker"
 	"github.com/runnel-io/runnel/cluster"
-	"github.com/runnel-io/runnel/internal/host/links"
 	"github.com/runnel-io/runnel/internal/lib/retry"
 	"github.com/runnel-io/runnel/raftlog"
 )
@@ -45,10 +43,9 @@ type Roster struct {
 	call      broker.ServiceCall[request, response]
 	available func() bool
 	registry  registry
-	cutOff    atomic.Bool // see isCutOff
 
 	mu       sync.Mutex
-	view     *view // nil until the first response or outageTimeout
+	outlook  outlook
 	declined map[uint64]bool
 }
 
@@ -75,16 +72,16 @@ func (r *Roster) serve(_ context.Context, req request) (response, error) {
 // Chosen reports whether this node should be a member of a consumer group. If the stream does not exist,
 // one node is chosen, which reports the problem.
 func (r *Roster) Chosen(streamName, group string) bool {
-	if cutOff := r.cutOff.Load(); cutOff || !r.broker.UsesRosters() {
-		return !cutOff
-	}
 	members := 1
 	if s, ok := r.broker.Cluster().Metadata().Stream(streamName); ok {
 		members = max(1, len(s.OpenShards()))
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.view != nil && r.view.chosen(hash(group), members, r.broker.Draining())
+	if !r.broker.UsesRosters() {
+		return !r.outlook.cutOff
+	}
+	return r.outlook.chosen(hash(group), members, r.broker.Draining())
 }
 
 // SetDeclined records whether this node fails to work for a consumer group, in which case the next node
@@ -108,30 +105,33 @@ func (r *Roster) Run(ctx context.Context, changed func()) {
 		return
 	}
 	defer r.withdraw(ctx)
-	var known *view
+	var known outlook
+	var cutOff cutOffDetector
 	var index uint64
 	for answered := time.Now(); ; {
 		next, pause := known, interval
 		if !r.broker.UsesRosters() {
-			if next == nil { // so that finalizing stops no work before the first response
-				next = newView(c.NodeID(), response{}, nil)
+			if next.view == nil { // so that finalizing stops no work before the first response
+				next.view = newView(c.NodeID(), response{}, nil)
 			}
-		} else if resp, err := r.send(ctx, r.ownReport(), known, interval); err == nil {
+		} else if resp, err := r.send(ctx, r.ownReport(), known.view, interval); err == nil {
 			answered = time.Now()
 			if resp.Reports != nil {
-				next = newView(c.NodeID(), resp, known)
+				next.view = newView(c.NodeID(), resp, known.view)
 			}
 			if resp.Version == "" {
 				pause = retryInterval
+			} else {
+				next.reported = next.view
 			}
 		} else if pause = retryInterval; time.Since(answered) >= outageTimeout {
-			next, pause = newView(c.NodeID(), response{}, nil), interval
+			next.view, pause = newView(c.NodeID(), response{}, nil), interval
 		}
-		cutOff := isCutOff(c.Links().View(), c.NodeID())
+		next.cutOff = cutOff.observe(c.Links().View(), c.NodeID(), time.Now())
 		// The metadata has the shard counts and the nodes' states.
-		if applied := c.Metadata().Index(); r.cutOff.Swap(cutOff) != cutOff || next != known || applied != index {
+		if applied := c.Metadata().Index(); next != known || applied != index {
 			known, index = next, applied
-			r.setView(known)
+			r.setOutlook(known)
 			changed()
 		}
 		if !retry.Sleep(ctx, pause) {
@@ -140,28 +140,17 @@ func (r *Roster) Run(ctx context.Context, changed func()) {
 	}
 }
 
-// isCutOff reports whether a node is disconnected from most voters of the metadata group, but can call a node that
-// is connected. The node could then obtain leases, but could not use them without current metadata.
-//
-// If most voters are down, the other nodes must keep their leases. The last reports of those voters still look
-// healthy, so only nodes that can be called count.
-func isCutOff(v *links.View, node string) bool {
-	return v.Rank(node).Gone && slices.ContainsFunc(v.Reports(), func(other links.Report) bool {
-		return !v.Rank(other.Node).Gone && v.Reaches(node, other.Node)
-	})
-}
-
-func (r *Roster) setView(v *view) {
+func (r *Roster) setOutlook(o outlook) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.view = v
+	r.outlook = o
 }
 
 func (r *Roster) ownReport() report {
-	unavailable := r.broker.Draining() || r.cutOff.Load() || r.available != nil && !r.available()
+	unavailable := r.broker.Draining() || r.available != nil && !r.available()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if unavailable || len(r.declined) > maxDeclined {
+	if unavailable || r.outlook.cutOff || len(r.declined) > maxDeclined {
 		return report{Unavailable: true}
 	}
 	return report{Declined: slices.Sorted(maps.Keys(r.declined))}

@@ -3,11 +3,8 @@ package roster
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
-
-	"github.com/runnel-io/runnel/internal/host/links"
 )
 
 // choice returns the nodes that choose themselves for a consumer group.
@@ -119,32 +116,4 @@ func TestRegistry(t *testing.T) {
 	want("just after an election", 1)
 	run(warmUp)
 	want("after a crash of the leader", 0)
-}
-
-func TestOnlyANodeThatOthersCannotCallIsCutOff(t *testing.T) {
-	for name, c := range map[string]struct{ callers, unreachable, want string }{
-		"healthy":              {},
-		"a firewall":           {"abcd", "e", "e"},
-		"most voters are down": {"de", "abc", ""},
-	} {
-		var table links.Table
-		nodes := strings.Split("abcde", "")
-		table.SetMembers("e", nodes, nodes)
-		for _, node := range nodes {
-			r := links.Report{Node: node, Seq: 1}
-			for to := range strings.SplitSeq(c.unreachable, "") {
-				if strings.Contains(c.callers, node) {
-					r.Broken = append(r.Broken, links.Link{To: to, Confirmed: true})
-				}
-			}
-			if table.Merge([]links.Report{r}); node == "e" {
-				table.Update(func(own *links.Report) { own.Broken = r.Broken })
-			}
-		}
-		for _, node := range nodes {
-			if got := isCutOff(table.View(), node); got != (node == c.want) {
-				t.Errorf("%s: node %s is cut off: %t", name, node, got)
-			}
-		}
-	}
 }

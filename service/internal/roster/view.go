@@ -48,6 +48,23 @@ func (v *view) chosen(group uint64, members int, draining bool) bool {
 	return true
 }
 
+// outlook is all that a node's choice depends on, apart from the metadata.
+type outlook struct {
+	view     *view // nil until the first response or outageTimeout
+	reported *view // the view of the last complete response, which is kept beyond outageTimeout
+	cutOff   bool  // see cutOffDetector
+}
+
+// chosen is like view.chosen. A node that is cut off can go on with the shards that it has, so it is
+// treated as a draining one: it stays if no other node was able when it last heard of them.
+func (o outlook) chosen(group uint64, members int, draining bool) bool {
+	v := o.view
+	if o.cutOff {
+		v, draining = o.reported, true
+	}
+	return v != nil && v.chosen(group, members, draining)
+}
+
 // hash and score are part of the peer protocol: nodes that ranked differently could each leave a consumer
 // group to the other.
 func hash(name string) uint64 { return xxhash.Sum64String(name) }
