@@ -158,9 +158,9 @@ func (c *cluster) verifyWhole() (repaired int64) {
 			c.t.Fatalf("not whole: %+v", r)
 		}
 	}
-	for _, m := range c.nodes { // a replica that was damaged or set aside has lost entries too
-		if m.process.Load() != nil && m.reports(health.ReplicaRolledBack) {
-			c.t.Errorf("%s takes a repair for a rollback", m.name)
+	for _, m := range c.nodes {
+		if m.process.Load() != nil {
+			m.checkRollbackAlarms()
 		}
 	}
 	return repaired

@@ -62,6 +62,7 @@ type member struct {
 	process    atomic.Pointer[node.Node]
 	plug       *plug
 	held       atomic.Pointer[chan struct{}] // see holdCompactions
+	loss       crashLoss
 }
 
 // simulate runs test on a new cluster that has the stream "s" with three shards in one group.
@@ -259,8 +260,10 @@ func (m *member) kill(rng *rand.Rand, keptPercent int) {
 	p := m.process.Swap(nil)
 	m.plug.pull()
 	m.links.Lock()
+	before := m.disk
 	m.disk = m.disk.CrashClone(storage.CrashCloneCfg{UnsyncedDataPercent: keptPercent, RNG: rng})
 	m.links.Unlock()
+	m.loss = crashLoss{staleGroups: m.staleWatermarks(before)}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_ = p.Close(ctx) // it has no network, and writes to a disk that is gone

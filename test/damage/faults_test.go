@@ -30,6 +30,7 @@ type place struct {
 
 func (m *member) inflict(f fault, p place) {
 	_, _ = fmt.Fprintf(&m.c.log, "FAULT at=%s %s at %d of %s\n", m.name, f, p.at, p.path)
+	m.loss.logDamaged = m.loss.logDamaged || strings.HasSuffix(p.path, ".log")
 	switch f {
 	case flip:
 		if _, err := m.disk.Stat(p.path); err == nil { // a compaction may have removed it
