@@ -149,10 +149,10 @@ func (p *Peers) checkVersion(c claim) error {
 func (p *Peers) check(ctx context.Context, c claim) error {
 	self, cluster := p.cfg.Node, p.cfg.Cluster()
 	switch {
+	case c.target != "" && c.target != self: // also when a node has taken over the address of a lost one, and so calls itself
+		return status.Errorf(codes.FailedPrecondition, "node %s tried to reach node %s, but this address belongs to node %s", c.node, c.target, self)
 	case c.node == self:
 		return status.Errorf(codes.FailedPrecondition, "duplicate identity: the caller and this node both have ID %s; check whether a data directory was copied", c.node)
-	case c.target != "" && c.target != self:
-		return status.Errorf(codes.FailedPrecondition, "node %s tried to reach node %s, but this address belongs to node %s", c.node, c.target, self)
 	case cluster == "":
 		return status.Errorf(codes.FailedPrecondition, "node %s is in cluster %s, but node %s has not joined a cluster yet", c.node, named(c.cluster), self)
 	case c.cluster != cluster:

@@ -192,6 +192,10 @@ func TestRefusals(t *testing.T) {
 			a: setup{cluster: ours, members: both}, b: setup{cluster: ours, members: both}, means: nodeC,
 			code: codes.FailedPrecondition, says: []string{nodeA, "tried to reach node " + nodeC, nodeB}, joins: true,
 		},
+		"own address, which a lost node had": {
+			a: setup{cluster: ours, members: both}, b: setup{cluster: ours, members: both}, idA: nodeB, means: nodeC,
+			code: codes.FailedPrecondition, says: []string{"tried to reach node " + nodeC}, joins: true,
+		},
 		"duplicate identity": {
 			a: setup{cluster: ours, members: both}, b: setup{cluster: ours, members: both}, idA: nodeB,
 			code: codes.FailedPrecondition, says: []string{"duplicate identity", nodeB}, joins: true,
