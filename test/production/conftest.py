@@ -31,5 +31,6 @@ def pytest_runtest_makereport():
     if report.failed:
         for node in NODES:
             if (STATE / "hosts" / node.name).exists():
-                report.sections.append((node.name, node.run("journalctl", "--unit", "runnel", "--lines", "20", "--no-pager")))
+                for unit in "runnel", "seaweedfs-master":
+                    report.sections.append((f"{unit} on {node.name}", node.run("journalctl", "--unit", unit, "--lines", "20", "--no-pager")))
     return report
