@@ -7,9 +7,9 @@ import (
 	"github.com/runnel-io/runnel/internal/host/links"
 )
 
-// cutOffAfter is how long a node must seem cut off before it gives up its leases. Nodes notice a failure or a repair at
-// different times, and until all have, a healthy node can seem cut off. If most voters had failed, nobody could
-// resume the work that it gave up.
+// cutOffAfter is how long a node must seem cut off before it gives up its leases. Nodes detect a change of the links at
+// different times, so a healthy node can briefly seem cut off. Giving up leases then could stall delivery, because
+// no node can start work on a shard while most metadata voters are down.
 const cutOffAfter = 10 * time.Second
 
 // cutOffDetector finds out whether a node could obtain leases, but could not begin to use them for lack of current metadata.

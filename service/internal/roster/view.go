@@ -48,15 +48,16 @@ func (v *view) chosen(group uint64, members int, draining bool) bool {
 	return true
 }
 
-// outlook is all that a node's choice depends on, apart from the metadata.
+// outlook holds what a node knows about the other nodes when it decides whether to join a consumer group.
 type outlook struct {
 	view     *view // nil until the first response or outageTimeout
 	reported *view // the view of the last complete response, which is kept beyond outageTimeout
 	cutOff   bool  // see cutOffDetector
 }
 
-// chosen is like view.chosen. A node that is cut off can go on with the shards that it has, so it is
-// treated as a draining one: it stays if no other node was able when it last heard of them.
+// chosen reports whether this node should be a member of a consumer group. A node that is cut off can still process
+// the shards that it has already started. It therefore remains a member if the last complete response showed no
+// other node that can do the work.
 func (o outlook) chosen(group uint64, members int, draining bool) bool {
 	v := o.view
 	if o.cutOff {
