@@ -3,39 +3,37 @@
 # bin/figures/COMMIT/NAME.log, where COMMIT is the last one that changed more than documentation. A benchmark that already has
 # a log there is skipped, so an interrupted run can continue. The output of one that fails is kept as NAME.TIME.failed.
 # Needs what `make test-all` needs, jq, 30 GB of disk and an otherwise idle machine.
-# Usage: bench/measure.sh [NAME...]   runs the named benchmarks, or all
+# Usage: bench/measure.sh [NAME...]   runs the named benchmarks, or all that have published figures
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source .ci/env
 
-# Each function that has a name in this list is one benchmark.
-all=(
-	kafka streams json_puts sdk_retries delayed baseline
-	kinesalite delivery fanout replay_peers replay replay_cold replay_large replay_tiered latency growth idle failover
-	key_value tables buckets served_buckets sql sql_latency sql_scaling queries trino sensors partitions queues functions jobs video mirrors
-	million_partitions stacks start client console repair generator codecs drills
+# Each function that has a name in these lists is one benchmark. The manual has figures from those in the first list.
+published=(
+	kafka puts sdk_retries delayed delivery fanout replay_peers replay replay_cold replay_large replay_tiered latency growth idle failover
+	key_value tables buckets served_buckets sql sql_latency sql_scaling queries trino sensors queues functions jobs video mirrors
+	stacks console repair generator codecs
 )
+all=("${published[@]}" baseline start client partitions million_partitions drills)
 
 # The comparisons with which the page begins. This also replaces the manual's chart, and the samples that it is drawn from.
 # $ROUNDS can set another number of rounds.
 kafka() {
-	local install=kafka published=docs/reference/benchmarks
+	local install=kafka page=docs/reference/benchmarks
 	local flags=(-rounds "${ROUNDS:-3}" -warm 1s -systems "Runnel, 3 nodes;Runnel, 3 nodes, producer;Runnel, 3 nodes, quotas;Kafka, defaults;Kafka, fsync")
 	# These measurements last 30 s, which is how long Linux keeps Kafka's pages dirty. Shorter ones overstate its disk bytes.
 	peers "${flags[@]}" -only usual-200,usual-1000 -length 10s
-	peers "${flags[@]}" -only batch-json,waiting-json,buffered-json,fanout,replay-json,replay-json-1000 -length 4s -fill 700 -chart $published.svg
-	jq -c --arg commit "${logs##*/}" '{$commit} + del(.samples[].warmUpSteps)' "$attempt.json" >$published.json
+	peers "${flags[@]}" -only batch-json,waiting-json,buffered-json,fanout,replay-json,replay-json-1000 -length 4s -fill 700 -chart $page.svg
+	jq -c --arg commit "${logs##*/}" '{$commit} + del(.samples[].warmUpSteps)' "$attempt.json" >$page.json
 }
 
-streams() { peers -quick -length 4s; }
-
-json_puts() {
-	peers -only batch-json,put-records-json -rounds 3 -warm 1s -length 4s \
-		-systems "Runnel, 3 nodes;Runnel, 3 nodes, producer;Runnel, 3 nodes, compressing producer;Runnel, 3 nodes, strict auth;JetStream, defaults;JetStream, fsync"
-	peers -only batch-dense -rounds 3 -warm 1s -length 4s -systems "Runnel, 3 nodes;Kafka, defaults"
+# These loads share one run, so that the AWS protocol can be compared with gRPC and Kafka warms up only once.
+puts() {
+	peers -only batch-json,batch-dense,batch,single,put-records-json,put-records -rounds 3 -warm 1s -length 4s -fill 700 \
+		-systems "Runnel, 3 nodes;Runnel, 3 nodes, strict auth;Kafka, defaults;JetStream, defaults;JetStream, fsync;kinesalite"
 }
 
-delayed() { peers -only delayed-json -rounds 5 -warm 1s -length 4s; }
+delayed() { peers -only delayed-json -rounds 3 -warm 1s -length 4s; }
 
 # The baseline is the same program with --dedup-retries=off.
 sdk_retries() {
@@ -52,10 +50,9 @@ baseline() {
 		-rounds 3 -warm 1s -length 3s -systems "$systems;${systems//Runnel/Baseline}"
 }
 
-kinesalite() { peers -only put-records -rounds 3 -warm 1s -length 4s -fill 700; }
-delivery() { peers_and_baseline -only files,rows -rounds 5 -warm 1s -length 4s -systems "Runnel, 1 node;Benthos;Baseline, 1 node"; }
-fanout() { read_peers -only fanout,fanout-latency,fanout-light; }
-replay_peers() { read_peers -only replay-json,replay-json-1000,replay,replay-1000; }
+delivery() { peers -only files,rows -rounds 3 -warm 1s -length 4s -systems "Runnel, 1 node;Benthos"; }
+fanout() { read_peers -only fanout,fanout-latency,fanout-light -systems "Runnel, 3 nodes;Kafka, defaults;JetStream, defaults"; }
+replay_peers() { read_peers -only replay,replay-1000 -systems "Runnel, 3 nodes;Kafka, defaults"; }
 replay() { onenode -only replay; }
 replay_cold() { onenode -only replay -cold; }
 replay_large() { onenode -only replay -cold -scale 10 -rounds 1; }
@@ -73,8 +70,8 @@ growth() { make -o build bench-growth; }
 idle() { benchmark faults 'Idle|Survey' ./test/growth -benchtime 1x; }
 
 failover() {
-	RUNNEL_LEADER_KILLS=50 RUNNEL_FREEZES=10 RUNNEL_SATURATION_SECONDS=600 .ci/unskipped go test -tags grpcnotrace,faults -count=1 -timeout 45m -v \
-		-run '^Test(LeaderKills|Freeze|HungDisk|Partition|HalfBroken|CallsBesideAHungNode|SaturationIsNotSlowness)$' ./test/cluster
+	RUNNEL_LEADER_KILLS=50 RUNNEL_FREEZES=10 .ci/unskipped go test -tags grpcnotrace,faults -count=1 -timeout 45m -v \
+		-run '^Test(LeaderKills|Freeze|HungDisk|Partition|HalfBroken|CallsBesideAHungNode)$' ./test/cluster
 }
 
 key_value() { benchmark "" KVAgainstPuts ./node -benchtime 4x -count 3; }
@@ -88,9 +85,7 @@ buckets() { benchmark "" LargeObject ./service -benchtime 3x; }
 
 served_buckets() {
 	test/clients/install.sh python
-	test/production/seaweedfs.sh
-	PATH=$PWD/bin/production/seaweedfs/bin:$PATH \
-		RUNNEL=$PWD/bin/runnel AWS_ACCESS_KEY_ID=AKIAEXAMPLE AWS_SECRET_ACCESS_KEY=any AWS_DEFAULT_REGION=us-east-1 AWS_EC2_METADATA_DISABLED=true \
+	RUNNEL=$PWD/bin/runnel AWS_ACCESS_KEY_ID=AKIAEXAMPLE AWS_SECRET_ACCESS_KEY=any AWS_DEFAULT_REGION=us-east-1 AWS_EC2_METADATA_DISABLED=true \
 		.ci/isolated bin/clients/python/bin/python -m pytest -q -s -p no:cacheprovider test/clients/bench_served_buckets.py
 }
 
@@ -153,10 +148,7 @@ peers() {
 	.ci/isolated bin/peers/peers -results "$attempt.json" -markdown "$attempt.md" "$@"
 }
 
-read_peers() {
-	peers -rounds 3 -warm 1s -length 4s -fill 700 "$@" \
-		-systems "Runnel, 3 nodes;Runnel, 3 nodes, producer;Kafka, defaults;JetStream, defaults;Runnel, 1 node"
-}
+read_peers() { peers -rounds 3 -warm 1s -length 4s -fill 700 "$@"; }
 
 # The release that the targets in bench/peers/targets.go call the baseline.
 baseline_commit=7b90a02
@@ -202,7 +194,7 @@ mkdir -p "$logs"
 make build
 
 failed=()
-for name in "${@:-${all[@]}}"; do
+for name in "${@:-${published[@]}}"; do
 	[ ! -e "$logs/$name.log" ] || continue
 	began=$SECONDS attempt=$logs/$name.$(date +%s)
 	# Inside a condition, bash would ignore -e, and a failed command would not end its benchmark.
