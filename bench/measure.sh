@@ -70,8 +70,8 @@ growth() { make -o build bench-growth; }
 idle() { benchmark faults 'Idle|Survey' ./test/growth -benchtime 1x; }
 
 failover() {
-	RUNNEL_LEADER_KILLS=50 RUNNEL_FREEZES=10 .ci/unskipped go test -tags grpcnotrace,faults -count=1 -timeout 45m -v \
-		-run '^Test(LeaderKills|Freeze|HungDisk|Partition|HalfBroken|CallsBesideAHungNode)$' ./test/cluster
+	RUNNEL_LEADER_KILLS=50 RUNNEL_FREEZES=10 RUNNEL_SATURATION_SECONDS=600 .ci/unskipped go test -tags grpcnotrace,faults -count=1 -timeout 45m -v \
+		-run '^Test(LeaderKills|Freeze|HungDisk|Partition|HalfBroken|CallsBesideAHungNode|SaturationIsNotSlowness)$' ./test/cluster
 }
 
 key_value() { benchmark "" KVAgainstPuts ./node -benchtime 4x -count 3; }
