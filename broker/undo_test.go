@@ -406,6 +406,34 @@ func TestShortDiskPurges(t *testing.T) {
 	})
 }
 
+// Writers go on while kept data is purged, so the space must be free before they have used up the margin.
+func TestShortDiskIsFreedWithinSeconds(t *testing.T) {
+	t.Parallel()
+	keepers := map[string]func(*undoing){
+		"deletion": func(u *undoing) { u.deleteStream("s") },
+		"cut":      func(u *undoing) { u.retain(24) },
+	}
+	for name, keep := range keepers {
+		for _, phase := range []time.Duration{0, 15 * time.Second} { // one of them is far from a regular pass
+			t.Run(fmt.Sprint(name, " after ", phase), func(t *testing.T) {
+				withUndo(t, Config{}, func(t *testing.T, u *undoing) {
+					u.retain(168)
+					u.fill("s", 64)
+					u.pass(30 * time.Hour)
+					keep(u)
+					time.Sleep(time.Minute + phase)
+					kept := u.blockBytes()
+					u.freeBytes.Store(undoDiskBytes/20 + 7<<30)
+					time.Sleep(5 * time.Second)
+					if left := u.blockBytes(); kept < 64<<10 || left != 0 {
+						t.Errorf("%d of %d kept bytes are left", left, kept)
+					}
+				})
+			})
+		}
+	}
+}
+
 func TestCrowdedDiskPurgesBeforeItDropsDirectPuts(t *testing.T) {
 	t.Parallel()
 	withUndo(t, Config{}, func(t *testing.T, u *undoing) {

@@ -55,8 +55,9 @@ type TrimStatus struct {
 // Trimmer removes what has expired and what was deleted, a little at a time,
 // through the log of its group.
 type Trimmer struct {
-	cfg TrimConfig
-	log *slog.Logger
+	cfg  TrimConfig
+	log  *slog.Logger
+	wake chan struct{}
 
 	mu     sync.Mutex
 	status TrimStatus
@@ -112,25 +113,8 @@ func NewTrimmer(cfg TrimConfig) *Trimmer {
 		log = slog.New(slog.DiscardHandler)
 	}
 	return &Trimmer{
-		cfg: cfg, log: log, expiry: map[shardlog.SegmentID]expiry{}, told: cfg.Believed, toldAt: -tickEvery,
+		cfg: cfg, log: log, wake: make(chan struct{}, 1), expiry: map[shardlog.SegmentID]expiry{}, told: cfg.Believed, toldAt: -tickEvery,
 		doubt: doubt{log: log, believe: cfg.AfterClockJump, trust: cfg.Trusted, patience: cfg.Doubt},
-	}
-}
-
-// Run trims until ctx ends.
-func (t *Trimmer) Run(ctx context.Context) {
-	tick := time.NewTicker(t.cfg.Every)
-	defer tick.Stop()
-	for {
-		err := t.Pass(ctx)
-		if err != nil && ctx.Err() == nil {
-			t.log.Warn("retention trimming failed; will retry", "error", err)
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
 	}
 }
 
@@ -360,6 +344,9 @@ func (t *Trimmer) purge(ctx context.Context) error {
 				break
 			}
 		}
+	}
+	if left == 0 {
+		t.Wake()
 	}
 	return nil
 }

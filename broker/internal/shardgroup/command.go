@@ -69,6 +69,10 @@ func (svc *Service) handleDo(ctx context.Context, c doCall) (doAnswer, error) {
 	if err != nil {
 		return doAnswer{}, err
 	}
+	switch command.(type) {
+	case shardlog.DeleteShards, shardlog.KeepShards:
+		g.Trimmer.Wake()
+	}
 	return encodeAnswer(a), nil
 }
 
