@@ -49,7 +49,8 @@ func TestSlowLinks(t *testing.T) {
 }
 
 // TestSaturationIsNotSlowness writes as fast as the cluster can take it. No node may be taken for slow or
-// for unreachable. The stream is replaced for every GiB, so that the disk does not fill.
+// for unreachable. The stream is replaced for every GiB. In a long run the deleted streams, which are kept for
+// undo, fill the disk, and the nodes must purge them before a put fails.
 func TestSaturationIsNotSlowness(t *testing.T) {
 	c := found(t, nil)
 	c.create(shards)

@@ -19,7 +19,7 @@ const (
 )
 
 // Purge gives up what a stream of Streams keeps, and logs why. It does nothing if that has changed since s was read.
-// The space usually becomes free within seconds; see reclaimTime for the worst case.
+// docs/operations/undo.md says when the space becomes free.
 func (svc *Service) Purge(ctx context.Context, s *metadata.Stream, reason string) error {
 	_, err := svc.control.ProposeSetting(ctx, &metadata.PurgeKept{Stream: s.ID, Epoch: s.Settings().Kept.Epoch})
 	if err != nil {
@@ -154,7 +154,7 @@ func (svc *Service) surplus() (streams []*metadata.Stream) {
 	return streams
 }
 
-// reclaimTime is about the longest that purged data takes to leave the disk.
+// reclaimTime is how long the removal of undelivered direct puts waits for purged data to leave the disk.
 const reclaimTime = 5 * time.Minute
 
 // HoldsCrowdedTrim is called before a leader removes undelivered direct puts from a crowded disk. It purges the kept
