@@ -406,7 +406,7 @@ func TestShortDiskPurges(t *testing.T) {
 	})
 }
 
-// Writers go on while kept data is purged, so the space must be free before they have used up the margin.
+// Writes continue during a purge, so the space must be free before they fill the rest of the disk.
 func TestShortDiskIsFreedWithinSeconds(t *testing.T) {
 	t.Parallel()
 	keepers := map[string]func(*undoing){

@@ -31,7 +31,7 @@ func (t *Trimmer) Wake() {
 // await returns true when a pass is due, and false when ctx ends.
 //
 // An early pass waits until every replica has the log up to the command that asked for it. Blocks are also log entries,
-// so a replica that lacks a removed block needs a snapshot of the whole group. A regular pass waits for nobody.
+// so a replica that lacks a removed block needs a snapshot of the whole group. A regular pass does not wait.
 func (t *Trimmer) await(ctx context.Context, tick <-chan time.Time) bool {
 	var check <-chan time.Time
 	var needed uint64
